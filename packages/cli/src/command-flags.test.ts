@@ -32,11 +32,16 @@ test('flags may come before the command, with their value after = or as the next
     ['--to=b:1 start', { to: 'b:1' }],
     ['--to b:1 start --to c:1', { to: 'b:1,c:1' }],
     ['--fast start --count 0x10', { fast: true, count: 16 }],
-    ['start --fast false --pause=5m', { fast: true, pause: '5m' }],
-    ['start --fast=F word -- --to=b:1', {}],
+    ['start --fast true --pause=5m', { fast: true, pause: '5m' }],
+    ['start --fast=F --', {}],
   ] as const) {
     assert.deepEqual(valuesOf(line), { ...standard, ...values }, line);
   }
+});
+
+test('a word that the command would drop is refused', () => {
+  for (const line of ['start --fast false', 'start word', 'start -- --to=b:1', 'strat'])
+    assert.throws(() => valuesOf(line), { message: /is no value|does not take|has no command/ }, line);
 });
 
 test('help describes the command on the same line', () => {

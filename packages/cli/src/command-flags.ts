@@ -7,7 +7,7 @@ import { explainFlagMistake } from './command-line/explain-mistake.ts';
 import { findCommand } from './command-line/find-command.ts';
 import type { Flag, FlagValues } from './command-line/flag.ts';
 import { helpText, usageText } from './command-line/help.ts';
-import { argumentWarning } from './command-line/ignored-arguments.ts';
+import { argumentMistake } from './command-line/ignored-arguments.ts';
 import { FlagError, readFlags } from './command-line/read-flags.ts';
 import { didYouMean } from './command-line/suggest-command.ts';
 import { failureText } from './describe-error.ts';
@@ -21,12 +21,7 @@ export interface CommandGroup {
 }
 
 /** A command line either prints `text`, or runs `start` with the values of all flags. */
-export type Invocation = ({ readonly text: string } | { readonly values: FlagValues }) & Warned;
-
-export interface Warned {
-  /** Tells a person about words that have no effect. */
-  readonly warning?: string | undefined;
-}
+export type Invocation = { readonly text: string } | { readonly values: FlagValues };
 
 /** The command line is invalid. The message includes the usage text. */
 export class CommandUsageError extends Error {
@@ -45,7 +40,7 @@ export function treeOf({ name, purpose, flags }: CommandGroup): CommandTree {
 }
 
 /**
- * Reads a command line as etcd does. Flags may come before `start`, and other words are ignored.
+ * Reads a command line as etcd does. Flags may come before `start`.
  * @throws CommandUsageError
  */
 export function readCommandLine({ program, root, help: style }: CommandTree, args: readonly string[]): Invocation {
@@ -61,18 +56,19 @@ export function readCommandLine({ program, root, help: style }: CommandTree, arg
     const advice = `Did you mean: ${program} start`;
     if (flag === undefined) {
       const word = args.find((argument) => !argument.startsWith('-') && !['help', 'start'].includes(argument));
-      const warning =
-        word === undefined ? undefined : `\nWarning: ${program} has no command ${JSON.stringify(word)}.\n${advice}`;
-      return { text: helpText(found, style), warning };
+      if (word === undefined) return { text: helpText(found, style) };
+      const problem = `${program} has no command ${JSON.stringify(word)}`;
+      throw fail(problem, { problem, advice });
     }
     const explanation = { problem: `${program} needs a command`, advice: didYouMean([`${program} start`], args) };
     throw fail(`unknown flag: ${flag.replace(/=.*$/s, '')}`, explanation, `flags belong to: ${program} start`);
   }
   try {
     const read = readFlags(flags, found.rest);
-    return read.wantsHelp
-      ? { text: helpText(found, style) }
-      : { values: read.values, warning: argumentWarning(found, read) };
+    if (read.wantsHelp) return { text: helpText(found, style) };
+    const mistake = argumentMistake(found, read);
+    if (mistake !== undefined) throw fail(mistake.problem, mistake);
+    return { values: read.values };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
     const [, unknown] = (error.mistake.kind === 'unknown' && /^--([^=]*)/.exec(error.mistake.argument)) || [];

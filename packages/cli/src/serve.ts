@@ -127,11 +127,15 @@ async function checkDataDir({ config, logger }: Configuration, program: Program)
     });
     return 1;
   }
-  if (existsSync(join(dataDir, 'snap', 'db')))
-    tellPerson(
-      program,
-      `Warning: the member does not use the database in ${join(dataDir, 'snap')}. To use that database, set --data-dir to the parent directory.`,
-    );
+  if (existsSync(join(dataDir, 'snap', 'db'))) {
+    const advice = 'To use that database, set --data-dir to the parent directory.';
+    const database = join(dataDir, 'snap');
+    if (kind === 'empty') {
+      logger.fatal('refused to start empty beside a database', { 'data-dir': dataDir, found: database, advice });
+      return 1;
+    }
+    tellPerson(program, `Warning: the member does not use the database in ${database}. ${advice}`);
+  }
   const fields = { 'data-dir': dataDir, 'dir-type': kind };
   switch (kind) {
     case 'empty':

@@ -76,7 +76,7 @@ export interface Command {
   readonly choices?: readonly string[];
   /** Returns a problem with the number or the values of the arguments, which is shown with the usage. */
   readonly argumentProblem?: (args: readonly string[], path: string) => string | undefined;
-  /** Like etcd's tool, the command ignores the arguments after the first `count`. A person gets a warning. */
+  /** The command refuses the arguments after the first `count`, which etcd's tool ignores. */
   readonly usedArguments?: UsedArguments;
   /** Replaces the exit code 1 of errors, for a command that reports a difference with that code. */
   readonly failureCode?: number;
@@ -85,7 +85,7 @@ export interface Command {
 
 export interface UsedArguments {
   readonly count: number;
-  /** Replaces the usage in the warning. */
+  /** Replaces the usage in the refusal. */
   readonly advice?: (args: readonly string[]) => string;
 }
 

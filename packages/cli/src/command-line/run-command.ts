@@ -4,9 +4,8 @@ import { type CommandTree, DifferenceExit, ExitError, exitCodes, type Program, S
 import { type FoundCommand, findCommand, firstWord } from './find-command.ts';
 import type { Flag } from './flag.ts';
 import { helpText, usageText, useLine } from './help.ts';
-import { argumentWarning } from './ignored-arguments.ts';
+import { argumentMistake } from './ignored-arguments.ts';
 import { FlagError, readFlags } from './read-flags.ts';
-import { tellPerson } from './tell-person.ts';
 
 /**
  * Runs a command line and returns the exit code. Scripts get the messages of the library cobra, which etcd uses. A
@@ -114,7 +113,8 @@ async function runFound(tree: CommandTree, found: FoundCommand, program: Program
     program.stdout.write(helpText(found, help));
     return 0;
   }
-  tellPerson(program, argumentWarning(found, read));
+  const mistake = argumentMistake(found, read);
+  if (mistake !== undefined) return failWithUsage(mistake.problem, () => mistake);
   const missing = flags.filter(({ isRequired, name }) => isRequired === true && !values.isSet(name));
   const problem = command.argumentProblem?.(args, path) ?? missingFlagsProblem(missing);
   if (problem !== undefined)

@@ -31,6 +31,8 @@ export function addEnvironment({ program, flags, path }: Invocation, shared: rea
       throw new SilentExit(exitCodes.failure);
     }
     if (valueProblem(flag.kind, text) === undefined) flags.set(flag.name, text);
+    // An ignored switch could turn TLS or a check off.
+    else if (flag.kind === 'bool') throw new ExitError(exitCodes.failure, `${variable} is not ${expectedValue(flag)}`);
     else tellPerson(program, `Warning: ${variable} has no effect, because it is not ${expectedValue(flag)}.`);
   }
   const known = new Set([...shared.map(variableOf), ...(path.endsWith(' watch') ? watchVariables : [])]);

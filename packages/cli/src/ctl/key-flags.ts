@@ -50,11 +50,7 @@ export const delFlags: readonly Flag[] = [
   prefix,
   prevKv,
   fromKey,
-  flag(
-    'range',
-    'bool',
-    'deletes a range at once; without this flag, the command first warns and waits for two seconds',
-  ),
+  flag('range', 'bool', 'confirms that two arguments are the start and the end of a range'),
 ];
 
 export const watchFlags: readonly Flag[] = [

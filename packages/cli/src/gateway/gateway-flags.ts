@@ -1,4 +1,4 @@
-import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
+import { readCommandLine, treeOf } from '../command-flags.ts';
 import { flag } from '../command-line/flag.ts';
 import type { DiscoveryOptions } from '../discover-servers.ts';
 
@@ -27,12 +27,11 @@ export const tree = treeOf({
 });
 
 /** Reads the command line after `quorate gateway`. A flag with a list may be repeated. @throws CommandUsageError */
-export function readGatewayFlags(args: readonly string[]): (GatewayConfig | { readonly text: string }) & Warned {
+export function readGatewayFlags(args: readonly string[]): GatewayConfig | { readonly text: string } {
   const read = readCommandLine(tree, args);
   if ('text' in read) return read;
-  const { values, warning } = read;
+  const { values } = read;
   return {
-    warning,
     listenAddress: values.text('listen-addr'),
     endpoints: values.list('endpoints').filter((endpoint) => endpoint !== ''),
     discoveryDomain: values.text('discovery-srv'),

@@ -16,7 +16,6 @@ export async function gateway(args: readonly string[], program: Program): Promis
   try {
     const config = readGatewayFlags(args);
     if ('text' in config) program.stdout.write(config.text);
-    tellPerson(program, config.warning);
     return 'text' in config ? 0 : await run(config, args, program);
   } catch (error) {
     if (error instanceof CommandUsageError) reportRefusal(program, error, error.message);

@@ -17,7 +17,6 @@ export async function grpcProxy(args: readonly string[], program: Program): Prom
     return 1;
   }
   if ('text' in config) program.stdout.write(config.text);
-  tellPerson(program, config.warning);
   if ('text' in config) return 0;
   const logger = openLog(program, config.isVerbose);
   try {

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { CodedError } from '@quorate/base';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { missingAuthority, noTls, type TlsSettings } from '@quorate/tls';
-import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
+import { readCommandLine, treeOf } from '../command-flags.ts';
 import { pageRulesOf } from '../command-line/cors-flag.ts';
 import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
 
@@ -95,7 +95,7 @@ export type ProxyConfig = Readonly<ReturnType<typeof configOf>>;
 export class ProxyUsageError extends Error {}
 
 /** Reads the command line after `quorate grpc-proxy`. @throws CommandUsageError, ProxyUsageError */
-export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readonly text: string }) & Warned {
+export function readProxyFlags(args: readonly string[]): ProxyConfig | { readonly text: string } {
   const read = readCommandLine(tree, args);
   if ('text' in read) return read;
   const { values } = read;
@@ -103,7 +103,7 @@ export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readon
   const config = configOf(values);
   refuseInvalid(config);
   refuseIgnoredRestrictions(config.clientTls);
-  return { ...config, warning: read.warning };
+  return config;
 }
 
 function configOf(values: FlagValues) {

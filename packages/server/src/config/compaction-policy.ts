@@ -21,6 +21,7 @@ export function parseCompactionPolicy(
   const isCount = /^\+?\d*$/.test(retention);
   const durationMs = isCount ? Number(retention) * hourMs : parseDurationMs(retention);
   if (durationMs === undefined) return { problem: durationProblem(retention) };
+  if (durationMs < 0) return { problem: `the retention ${retention} is negative` };
   if (durationMs === 0) return undefined;
   if (mode === 'periodic') return { mode, retentionMs: durationMs };
   return { mode, retention: isCount ? Number(retention) : durationMs * 1e6 };

@@ -88,7 +88,10 @@ Requests are get, put and del with their arguments and flags.`,
     description: `Prints the changes of a key or a range, until it is interrupted. A command after "--" runs once for each change.
 It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.`,
     group,
-    usedArguments: { count: 2, advice: () => 'It watches only the first key. A command to run needs "--" before it.' },
+    usedArguments: {
+      count: 2,
+      advice: () => 'Two arguments are the start and the end of a range. A command to run needs "--" before it.',
+    },
     flags: watchFlags,
     run: async (invocation) => (await import('../run/watch.ts')).watch(invocation),
   },

@@ -68,14 +68,16 @@ export function rangeRequest(args: readonly string[], flags: FlagValues): etcdse
   const range = selectedKeys(args, flags);
   const order = choice(orders, flags.text('order'), 'order');
   const sortTarget = choice(targets, flags.text('sort-by'), 'target');
+  // With the order NONE, etcd applies the limit before it sorts. With ASCEND, it reads all keys even for their own
+  // order.
+  const ascending = sortTarget === SortTarget.KEY ? SortOrder.NONE : SortOrder.ASCEND;
   const limit = (name: string): number => Math.max(0, flags.integer(name));
   const request = Range.request.create({
     ...range,
     limit: flags.integer('limit'),
     revision: limit('rev'),
     serializable,
-    // The server returns keys in their order anyway, and would read all of them to sort them.
-    sortOrder: sortTarget === SortTarget.KEY && order === SortOrder.ASCEND ? SortOrder.NONE : order,
+    sortOrder: order === SortOrder.DESCEND ? order : ascending,
     sortTarget,
     keysOnly: flags.isOn('keys-only'),
     countOnly: flags.isOn('count-only'),
@@ -126,25 +128,27 @@ async function readInput(program: Program): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-const rangeWarningMs = 2_000;
-
-/** Gives a person two seconds to stop the deletion of a range without the flag `--range`. */
-export async function deleteRequest(
-  { stderr }: Program,
-  args: readonly string[],
-  flags: FlagValues,
-): Promise<etcdserverpb.DeleteRangeRequest> {
+export function deleteRequest(args: readonly string[], flags: FlagValues): etcdserverpb.DeleteRangeRequest {
   if (args.length === 0 || args.length > 2) {
     throw badUsage('del command needs one argument as key and an optional argument as range_end');
   }
   rejectBoth(flags, 'prefix', 'from-key');
-  const range = selectedKeys(args, flags);
-  if (args.length === 2 && !flags.isOn('range')) {
-    const [first, end] = args.map((key) => JSON.stringify(key));
-    stderr.write(
-      `Warning: Keys between ${first} and ${end} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
-    );
-    await sleep(rangeWarningMs);
-  }
-  return DeleteRange.request.create({ ...range, prevKv: flags.isOn('prev-kv') });
+  return DeleteRange.request.create({ ...selectedKeys(args, flags), prevKv: flags.isOn('prev-kv') });
+}
+
+const rangeWarningMs = 2_000;
+
+/**
+ * Two arguments without `--range` may be meant as two keys.
+ * @param onlyWarns a person gets two seconds to stop the deletion, which etcd's tests demand of `etcdctl del`
+ */
+export async function confirmRange({ stderr }: Program, args: readonly string[], flags: FlagValues, onlyWarns = false) {
+  if (args.length !== 2 || flags.isOn('range')) return;
+  const [first, end] = args.map((key) => JSON.stringify(key));
+  if (!onlyWarns)
+    throw badArguments(`del would delete all keys from ${first} up to ${end}; add --range, or run del for each key`);
+  stderr.write(
+    `Warning: Keys between ${first} and ${end} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
+  );
+  await sleep(rangeWarningMs);
 }

@@ -6,7 +6,7 @@ import { ExitError, exitCodes, type Invocation } from '../../command-line/comman
 import { tellPerson } from '../../command-line/tell-person.ts';
 import { deleteRendering, putRendering, rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
-import { deleteRequest, putRequest, rangeRequest } from './key-requests.ts';
+import { confirmRange, deleteRequest, putRequest, rangeRequest } from './key-requests.ts';
 
 const { Range, RangeStream, Put, DeleteRange, Compact } = services.KV.methods;
 
@@ -61,7 +61,9 @@ export async function put(invocation: Invocation): Promise<void> {
 }
 
 export async function del(invocation: Invocation): Promise<void> {
-  const request = await deleteRequest(invocation.program, invocation.args, invocation.flags);
+  const { program, args, flags, path } = invocation;
+  const request = deleteRequest(args, flags);
+  await confirmRange(program, args, flags, path === 'etcdctl del');
   await withSession(invocation, async (session) => {
     session.print(deleteRendering(await session.call(DeleteRange, request), session));
   });

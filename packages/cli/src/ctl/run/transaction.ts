@@ -10,7 +10,7 @@ import { delFlags, getFlags, putFlags } from '../key-flags.ts';
 import { transactionRendering } from '../output/key-values.ts';
 import { withSession } from '../session.ts';
 import { InputLines, splitWords } from './input-lines.ts';
-import { deleteRequest, putRequest, rangeRequest } from './key-requests.ts';
+import { confirmRange, deleteRequest, putRequest, rangeRequest } from './key-requests.ts';
 
 const { Txn } = services.KV.methods;
 const { Compare, CompareResult, CompareTarget, RequestOp } = etcdserverpb;
@@ -123,6 +123,7 @@ async function readRequest(program: Program, line: string): Promise<RequestOp> {
     throw error;
   }
   const { args, values } = read;
+  if (args.length > 2) throw invalidInput(`invalid txn request: ${line}; put a value with spaces in quotes`);
   switch (command.name) {
     case 'get':
       return RequestOp.create({ requestRange: rangeRequest(args, values) });
@@ -131,7 +132,8 @@ async function readRequest(program: Program, line: string): Promise<RequestOp> {
       if (args.length === 1 && !values.isOn('ignore-value')) throw invalidInput(`invalid txn request: ${line}`);
       return RequestOp.create({ requestPut: await putRequest(program, args, values) });
     case 'del':
-      return RequestOp.create({ requestDeleteRange: await deleteRequest(program, args, values) });
+      await confirmRange(program, args, values);
+      return RequestOp.create({ requestDeleteRange: deleteRequest(args, values) });
     default:
       throw invalidInput(`invalid txn request: ${line}`);
   }
