@@ -67,14 +67,14 @@ test('a restore takes the users of a later snapshot that provably has those of t
   assert.deepEqual(names, ['leaver', 'root']);
   assert.match(doubt, /they have changed after \d+ \(revision 3\)/);
   assert.deepEqual(
-    alternatives.map((line) => line.split(' ')[0]),
-    [`--users-from=${after}`, `--revision=${early}`, `--revision=${revision}`],
+    alternatives.map(({ change }) => change.revision ?? change.usersFrom),
+    [after, early, revision],
   );
 
   // Further members must get the users that the flags name.
   assert.deepEqual(await setup.usersAt({ revision, snapshot: before, usersFrom: after }), { names: ['root'] });
   const pinned = await setup.usersAt({ revision, snapshot: before });
-  assert.deepEqual([pinned.names, pinned.alternatives?.[0]?.includes(after)], [['leaver', 'root'], true]);
+  assert.deepEqual([pinned.names, pinned.alternatives?.[0]?.change.usersFrom], [['leaver', 'root'], after]);
   await assert.rejects(setup.usersAt({ revision, usersFrom: 'other' }), /no usable snapshot "other"/);
 
   setup.files.get(setup.names('snapshots')[2] ?? '')?.fill(1, 100, 200);

@@ -68,6 +68,7 @@ export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-lo
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
 export type { Permissions, RepairFindings, RepairPlan } from './plan/plan-repair.ts';
+export { clockRevision } from './plan/revision-jump.ts';
 export { readEarlierRevision } from './plan/try-salvage.ts';
 export { driveRepair } from './repair/drive-repair.ts';
 export type { RepairConfig } from './repair-config.ts';

@@ -1,3 +1,6 @@
+import { crc32c, utf8ToBytes } from '@quorate/base';
+import { hex32 } from './names.ts';
+
 /** A moment at which a job has read the revision of the cluster. */
 export interface Mark {
   readonly revision: number;
@@ -27,6 +30,16 @@ export interface UsersSpan {
   /** The polls cannot see a new password or `auth enable`, because the cluster runs etcd 3.4. */
   readonly isPartial?: boolean | undefined;
 }
+
+/** Returns the checksum of the responses with which a cluster has described its users and roles. */
+export const checksumOfUsers = (responses: readonly unknown[]): string =>
+  hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses))));
+
+/** An unchanged `AuthStatus` has one of two counts, and etcd 3.4 has only the lists of users and roles. */
+const checksumsWithoutUsers = [[[false, 0]], [[false, 1]], [[], []]].map(checksumOfUsers);
+
+/** Tells whether the cluster of a snapshot had no users and no roles. */
+export const hasNoUsers = ({ users }: { readonly users: string }): boolean => checksumsWithoutUsers.includes(users);
 
 export const compareMarks = (a: Mark, b: Mark): number => a.revision - b.revision || a.runMs - b.runMs;
 

@@ -1,5 +1,4 @@
 import { etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
-import { crc32c, utf8ToBytes } from '@quorate/base';
 import {
   AuthenticationError,
   CompactedError,
@@ -8,8 +7,9 @@ import {
   PermissionDeniedError,
 } from '@quorate/client';
 import { compareVersions } from '@quorate/state-machine';
-import { type HashFields, hex32 } from '../format/names.ts';
+import type { HashFields } from '../format/names.ts';
 import type { Probe } from '../format/records.ts';
+import { checksumOfUsers } from '../format/users.ts';
 import type { JobContext } from './contract.ts';
 
 const { Range, Txn } = services.KV.methods;
@@ -64,7 +64,7 @@ export const isDenied = (error: unknown): boolean =>
   error instanceof AuthenticationError || error instanceof PermissionDeniedError;
 
 const summaryOf = (responses: readonly unknown[]) => ({
-  checksum: hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses)))),
+  checksum: checksumOfUsers(responses),
   calls: responses.length,
 });
 

@@ -23,8 +23,10 @@ test('a restore takes a snapshot that provably has the users of its revision, or
     const base = period.snapshots.findLast(({ high }) => high <= revision) as Snapshot;
     const { usersFrom, snapshot: name } = change;
     const choice = await chooseUsers(deps, { period, snapshot: base, revision }, { usersFrom, snapshot: name });
-    const flags = choice.alternatives.map((line) => line.replace(/^--(\S+)=0*(\d+).*/, '$1 $2'));
-    return [choice.snapshot.high, ...(choice.doubt?.split(/, and /).slice(1) ?? []), ...flags].join('; ');
+    const flags = choice.alternatives.map(({ change: { revision, usersFrom = '' } }) =>
+      revision === undefined ? `users-from ${Number.parseInt(usersFrom, 10)}` : `revision ${revision}`,
+    );
+    return [choice.snapshot.high, ...(choice.doubt?.split(', because ').slice(1) ?? []), ...flags].join('; ');
   };
   const changed = '10; they have changed after 20000 (revision 20)';
   assert.deepEqual([await choose(19), await choose(30), await choose(59)], ['10', '50', '50']);

@@ -4,15 +4,15 @@ import { isSavedBy } from '../catalog/stretches.ts';
 import { compareSnapshots, type Snapshot } from '../catalog/timeline.ts';
 import { baseNameOf, isSameProcess } from '../format/names.ts';
 import { isInSpan, latestSpanFirst, type UsersSpan } from '../format/users.ts';
+import type { Choice } from './choices.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 
 /** The snapshot whose users and roles a restore takes. */
-export interface UsersChoice {
+interface UsersChoice {
   readonly snapshot: Snapshot;
   /** Says why these may not be the users of the moment. It is missing if they provably are. */
   readonly doubt?: string;
-  /** Each of these lines names a flag for other users, and its effect. */
-  readonly alternatives: readonly string[];
+  readonly alternatives: readonly Choice[];
 }
 
 /**
@@ -37,15 +37,19 @@ export async function chooseUsers(deps: ReadDeps, plan: Plan, moment: Moment): P
   const own = spans.filter((span) => isInSpan(snapshot, span)).sort(latestSpanFirst);
   const span = own.find(({ from }) => (from?.revision ?? 0) <= plan.revision) ?? own.at(-1);
   const reason = proof ? 'etcd 3.4 does not report a new password or "auth enable"' : reasonOf(deps, plan, span);
-  const source = `it has those of the snapshot of ${deps.showTime(snapshot.timeMs)}`;
   const other = [proven, later[0], plan.snapshot].find((one) => one !== undefined && one.name !== snapshot.name);
+  const ofSnapshot = (one: Snapshot): Choice => ({
+    change: { usersFrom: baseNameOf(one) },
+    effect: `the users and roles of the snapshot of ${deps.showTime(one.timeMs)}`,
+  });
+  const ofRevision = (revision: number): Choice => ({
+    change: { timeline: timeline.id, revision, timeMs: undefined, snapshot: undefined, usersFrom: 'moment' },
+    effect: `the keys of revision ${revision} instead, with the users and roles of that revision`,
+  });
   return {
     snapshot,
-    doubt: `the restore may not have the users and roles of its moment: ${source}, and ${reason}`,
-    alternatives: [
-      ...(other ? [`--users-from=${baseNameOf(other)} takes the users of ${deps.showTime(other.timeMs)}`] : []),
-      ...nearestRevisions(spans, plan).map((one) => `--revision=${one} restores a revision whose users are known`),
-    ],
+    doubt: `the users and roles of this moment are unknown, because ${reason}`,
+    alternatives: [...(other ? [ofSnapshot(other)] : []), ...nearestRevisions(spans, plan).map(ofRevision)],
   };
 }
 

@@ -28,7 +28,7 @@ export interface Moment {
   readonly timeline?: string | undefined;
   /** The name of the snapshot to begin with, without its folders. */
   readonly snapshot?: string | undefined;
-  /** The name of the snapshot whose users and roles to take, without its folders. */
+  /** Is `latest`, `moment`, or the name of the snapshot whose users and roles to take, without its folders. */
   readonly usersFrom?: string | undefined;
 }
 

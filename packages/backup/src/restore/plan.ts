@@ -3,7 +3,7 @@ import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Period, periodsOf } from '../catalog/periods.ts';
 import { isSavedBy, precisionMs, type Stretch, stretchesAt, stretchesOf } from '../catalog/stretches.ts';
 import { Succession } from '../catalog/succession.ts';
-import { compareSnapshots, hasData, type Snapshot, type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
+import { hasData, type Snapshot, type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
 import { baseNameOf, clusterIdOf } from '../format/names.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 import { findTime } from './find-time.ts';
@@ -39,6 +39,10 @@ export async function loadTimelines(
     const hint = isTimeline ? '; this is a timeline, so give the folder above it, and its name with --timeline' : '';
     throw new CodedError('backup/empty', `there is no backup in ${store.location}${hint}`);
   }
+  return onlyChosen(all, chosen);
+}
+
+function onlyChosen(all: Timeline[], chosen: string | undefined): Timeline[] {
   const timelines = all.filter(({ id }) => chosen === undefined || id === chosen);
   if (timelines.length > 0) return timelines;
   const ids = all.map(({ id }) => `\n  ${id}`).join('');
@@ -48,20 +52,22 @@ export async function loadTimelines(
 /**
  * Runs `work` with a plan for the moment. If a file proves damaged, it plans again without that file: an earlier
  * snapshot or the segments of a second job may do.
- * @throws CodedError backup/moment, which names the nearest moments that the backup has
+ * @param work also gets all timelines of the target, without the damaged files
+ * @throws CodedError backup/choice, and backup/moment, which names the nearest moments that the backup has
  */
 export async function withPlan<Result>(
   deps: ReadDeps,
   asked: Moment,
-  work: (plan: Plan) => Promise<Result>,
+  work: (plan: Plan, timelines: readonly Timeline[]) => Promise<Result>,
 ): Promise<Result> {
-  const first = await loadTimelines(deps, asked.timeline);
+  const first = await loadTimelines(deps, undefined);
   // The meaning of the moment must not change with the files that are left.
-  const moment = pinMoment(deps, first, asked);
+  const moment = pinMoment(deps, onlyChosen(first, asked.timeline), asked);
   const damaged = new Set<string>();
-  for (let timelines = first; ; timelines = await loadTimelines(deps, asked.timeline, damaged)) {
+  for (let timelines = first; ; timelines = await loadTimelines(deps, undefined, damaged)) {
     try {
-      return await work(planFor(deps, await findTarget(deps, timelines, moment, damaged), moment));
+      const target = await findTarget(deps, onlyChosen(timelines, asked.timeline), moment, damaged);
+      return await work(planFor(target, moment), timelines);
     } catch (error) {
       if (!hasCode(error, 'backup/damaged') || damaged.size >= attemptsMax) throw error;
       deps.logger.warn(messageOf(error));
@@ -70,23 +76,15 @@ export async function withPlan<Result>(
   }
 }
 
-function planFor({ logger }: ReadDeps, { period, revision, time }: Target, moment: Moment): Plan {
+function planFor({ period, revision, time }: Target, moment: Moment): Plan {
   const fits = (one: Snapshot) =>
     one.high <= revision &&
     (moment.snapshot === undefined ? isEarlyEnough(one, time) : baseNameOf(one) === moment.snapshot);
-  const snapshot = period.snapshots.findLast(fits);
+  const fitting = period.snapshots.filter(fits);
+  const snapshot = fitting.findLast(({ isSuspect }) => !isSuspect) ?? fitting.at(-1);
   if (snapshot === undefined) {
     const problem = `revision ${revision} cannot be restored from the snapshot ${JSON.stringify(moment.snapshot)}`;
     throw new CodedError('backup/moment', `${problem}; restore all members again, the first one without --snapshot`);
-  }
-  const better = period.timeline.lostSnapshots.findLast((one) => fits(one) && compareSnapshots(one, snapshot) > 0);
-  if (better !== undefined && better.users !== snapshot.users) {
-    logger.warn(`${better.name} ${better.reason}, and the snapshot that is used instead has other users or roles`);
-  }
-  if (snapshot.isSuspect) {
-    logger.warn(
-      `the member that sent ${snapshot.name} had a CORRUPT alarm later; check it with "quorate backup verify --all"`,
-    );
   }
   return { period, snapshot, revision, time };
 }

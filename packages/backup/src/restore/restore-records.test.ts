@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { bumpStep } from '../catalog/histories.ts';
 import type { RestoreFields } from '../format/names.ts';
-import { bumpStep, chooseBump, restoreOf } from './restore-records.ts';
+import { chooseBump, restoreOf } from './restore-records.ts';
 
 test('the members of one restore get one bump, and every later restore a higher one', () => {
   const records: RestoreFields[] = [];

@@ -1,8 +1,7 @@
 import { crc32c, utf8ToBytes } from '@quorate/base';
 import type { BackupStore } from '../backup-store.ts';
+import { bumpStep } from '../catalog/histories.ts';
 import { hex32, parseRestore, type RestoreFields, restoreName, restoresFolder } from '../format/names.ts';
-
-export const bumpStep = 1_000_000_000;
 
 /** A member that is about to be restored. */
 export type PlannedRestore = Omit<RestoreFields, 'bump'>;

@@ -11,21 +11,13 @@ import { runCommand } from '../command-line/run-command.ts';
 import { exportFlags } from '../ctl/commands/export-flags.ts';
 import { newMemberFlags } from '../utl/commands.ts';
 import { connectionFlags } from './connection-flags.ts';
+import { keysFlags, momentFlags, timelineFlag } from './moment-flags.ts';
 
 const sourceFlags: readonly Flag[] = [
   flag('from', 'string', 'the directory or s3://bucket/prefix of the backup', { isRequired: true, suggestFor: ['to'] }),
-  flag(
-    'timeline',
-    'string',
-    'the timeline (one unbroken history of a cluster) to read, if several cover the same time',
-  ),
+  flag('identity-file', 'string', 'the file with the secret keys of an encrypted backup'),
 ];
-const identityFlag = flag('identity-file', 'string', 'the file with the secret keys of an encrypted backup');
-const readFlags = [...sourceFlags, identityFlag];
-const momentFlags: readonly Flag[] = [
-  flag('revision', 'uint', 'the last revision to include'),
-  flag('time', 'string', 'the moment, such as "10m ago", 14:03:20 or 2026-12-26T14:03:20Z'),
-];
+const readFlags = [...sourceFlags, timelineFlag];
 const formatFlag = flag('write-out', 'string', 'the format of the output (simple, json)', {
   short: 'w',
   default: 'simple',
@@ -114,7 +106,7 @@ const root: Command = {
       summary: 'Writes keys as they were at a given moment, in a format for "quorate ctl import"',
       examples:
         'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import --only-missing',
-      flags: [...readFlags, ...momentFlags, ...exportFlags, tempFlag],
+      flags: [...sourceFlags, ...keysFlags, ...exportFlags, tempFlag],
       argumentProblem: maximumArguments(1),
       run: async (invocation) => (await import('./export.ts')).exportKeys(invocation),
     },
@@ -123,18 +115,8 @@ const root: Command = {
       summary:
         'Creates the data directory of a member of a new cluster, with the state at a given moment (default: the latest)',
       flags: [
-        ...readFlags,
+        ...sourceFlags,
         ...momentFlags,
-        flag(
-          'snapshot',
-          'string',
-          'the snapshot to start from; for each further member, pass the name that the restore of the first member printed',
-        ),
-        flag(
-          'users-from',
-          'string',
-          'the snapshot whose users and roles to restore; by default a snapshot that has those of the moment, or else the snapshot to start from',
-        ),
         flag('data-dir', 'string', 'the new data directory', { isRequired: true }),
         ...newMemberFlags,
         flag(

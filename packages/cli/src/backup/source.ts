@@ -3,6 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
+  baseNameOf,
   chooseUsers,
   createDecoding,
   type Moment,
@@ -28,6 +29,8 @@ export interface Source extends RestoreDeps {
   /** Tells the person something, beside the output. */
   readonly note: (text: string) => void;
   readonly endProgress: () => void;
+  /** Shows a step whose progress is unknown. */
+  readonly during: (step: string, work: Promise<void>) => Promise<void>;
 }
 
 /** Runs a command that reads the backup of `--from`. */
@@ -49,6 +52,7 @@ export function withSource(
     }
     progress.line.report(bytes, totalBytes);
   };
+  const during = (step: string, work: Promise<void>) => new Progress(program.stderr, step).during(work);
   const logger: Logger = { ...silentLogger, warn: (message) => note(`Warning: ${message}`) };
   return withExitCodes(async () => {
     const identities = flags.isSet('identity-file') ? await readKeyFile(flags.text('identity-file')) : [];
@@ -56,7 +60,7 @@ export function withSource(
     const store = await openStore(location, { env: program.env, logger });
     const machine = { disk: new NodeDisk(), clock: new NodeClock(), random: new NodeRandom() };
     try {
-      await work({ ...machine, store, decoding, logger, showTime: localTime, onProgress, note, endProgress });
+      await work({ ...machine, store, decoding, logger, showTime: localTime, onProgress, note, endProgress, during });
     } catch (error) {
       if (!hasCode(error, 'disk/no-space') && !hasCode((error as Error).cause, 'disk/no-space')) throw error;
       const place = flags.isSet('data-dir')
@@ -77,7 +81,7 @@ export function writeLatest(invocation: Invocation, location: string, path: stri
     withPlan(source, moment, async (plan) => {
       const { snapshot: usersFrom, doubt } = await chooseUsers(source, plan, moment);
       await writeDatabase(source, { ...plan, usersFrom }, path);
-      if (doubt !== undefined) source.note(`Warning: if users come from ${location}, ${doubt}.`);
+      if (doubt !== undefined) source.note(`Warning: in ${location}, ${doubt}.`);
     });
   return withSource(invocation, write, location);
 }
@@ -85,12 +89,16 @@ export function writeLatest(invocation: Invocation, location: string, path: stri
 export const timelineOf = (flags: FlagValues): string | undefined =>
   flags.isSet('timeline') ? flags.text('timeline').replace(/\/$/, '') : undefined;
 
-export function momentOf({ flags }: Invocation, source: Source): Moment {
-  const timeline = timelineOf(flags);
+export function momentOf(flags: FlagValues, source: Source): Moment {
   if (flags.isSet('revision') && flags.isSet('time')) throw badArguments('give --revision or --time, not both');
-  if (flags.isSet('revision')) return { timeline, revision: flags.integer('revision') };
-  if (!flags.isSet('time')) return { timeline };
-  return { timeline, timeMs: timeOf(flags.text('time'), source) };
+  const nameIn = (flag: string) => (flags.isSet(flag) && baseNameOf({ name: flags.text(flag) })) || undefined;
+  return {
+    timeline: timelineOf(flags),
+    revision: flags.isSet('revision') ? flags.integer('revision') : undefined,
+    timeMs: flags.isSet('time') ? timeOf(flags.text('time'), source) : undefined,
+    snapshot: nameIn('snapshot'),
+    usersFrom: nameIn('users-from'),
+  };
 }
 
 /** Parses a time, and prints how it has understood it. */

@@ -81,6 +81,11 @@ export class FlagValues {
     return this.given.has(name);
   }
 
+  /** Returns the names of the flags that are set, in the order in which they were given. */
+  givenNames(): string[] {
+    return [...this.given.keys()];
+  }
+
   text(name: string): string {
     const flag = this.flags.get(name);
     if (flag === undefined) throw new TypeError(`the command has no flag ${name}`);

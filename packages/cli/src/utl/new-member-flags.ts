@@ -19,6 +19,9 @@ function spellBelow(dataDir: string, path: string): string {
   return `${layoutOf(dataDir).root}/${inner.replaceAll(sep, '/')}`;
 }
 
+export const hasPeers = (flags: FlagValues): boolean =>
+  new Set(flags.list('initial-cluster').map((member) => member.split('=')[0])).size > 1;
+
 /** Reads the flags that describe the new cluster. */
 export async function newMemberOf(
   flags: FlagValues,

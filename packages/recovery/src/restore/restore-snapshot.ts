@@ -26,6 +26,8 @@ export interface RestoreOptions extends CopyOptions {
    * restore does neither.
    */
   readonly bumpRevision: number;
+  /** Replaces `member` and `bumpRevision`, if they depend on the database. It is called when that is written. */
+  readonly settleCluster?: (databasePath: string) => Promise<Pick<RestoreOptions, 'member' | 'bumpRevision'>>;
   readonly walSegmentBytes?: number;
   /**
    * The restore calls this function after it has checked that the directories are unused, and before the copy begins.
@@ -87,12 +89,13 @@ async function writeMember(
   options: RestoreOptions | CreateOptions,
 ): Promise<void> {
   const { disk } = deps;
-  const { layout, member } = options;
+  const { layout } = options;
   await disk.removeAll(staged.member);
   await touchDirectory(disk, staged.snap);
   if ('createDatabase' in options) await options.createDatabase(staged.database);
   else await copySnapshot(deps, options.snapshotPath, staged.database, options);
-  const newerVersion = await writeMembership(deps, staged, member, options.bumpRevision, revisionLimit - 1);
+  const { member, bumpRevision } = (await options.settleCluster?.(staged.database)) ?? options;
+  const newerVersion = await writeMembership(deps, staged, member, bumpRevision, revisionLimit - 1);
   if (newerVersion !== undefined) options.onNewerData?.(downgradeAdvice(newerVersion));
   try {
     await startLog(deps, staged, member, options.walSegmentBytes);
