@@ -95,8 +95,12 @@ export async function recoverAsPrinted(
 ): Promise<void> {
   const printed =
     /^quorate recover (.*)<its usual flags>$/.exec(String(commands))?.[1] ?? assert.fail(String(commands));
-  const flags = printed.replace(/(?<=--keep=)(<.*>|FILE|PEER-URL)/, () => choice ?? assert.fail(printed));
-  await recoverAndStart(machine, ...(flags.match(/\S+/g) ?? []), ...moreFlags);
+  const flags = printed.replace(/(?<=--keep=)(<.*?>|FILE|PEER-URL)/, () => choice ?? assert.fail(printed));
+  await recoverAndStart(
+    machine,
+    ...(flags.replace(/--backup=<.*>/, '--without-backup').match(/\S+/g) ?? []),
+    ...moreFlags,
+  );
 }
 
 /** Starts a member with the settings that `member add` has printed. */

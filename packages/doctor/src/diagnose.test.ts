@@ -124,7 +124,10 @@ test('recovery starts from the voter with the newest log, and warns about unseen
   const diagnosis = examine(responders);
   assert.deepEqual(codes(diagnosis), ['critical majority-lost 3,4,5']);
   assert.equal(diagnosis.findings[0]?.recoverFrom, 2n);
-  assert.equal(commands(diagnosis)?.[2], 'quorate recover --keep=<its data directory> <its usual flags>');
+  assert.equal(
+    commands(diagnosis)?.[2],
+    'quorate recover --keep=<its data directory> --backup=<location of the backup> <its usual flags>',
+  );
   assert.match(
     textOf(diagnosis),
     /1\. Start or reconnect 1 of them.*m6 .* is a learner.* not seen the data of m3, m4 and m5, which may be newer.*To compare/s,

@@ -3,7 +3,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import { type Finding, groupsOf, step } from '../finding.ts';
 import { type Directory, instanceOf, isFailure, type ListedMember, metricsOf } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
-import { followSteps, keepDirectoryFlag, recoverCommand, recoverText } from './replacement.ts';
+import { followSteps, keepDirectoryFlag, recoverStep } from './replacement.ts';
 
 /** A process or a data directory with the data of one history. */
 interface Holder {
@@ -79,7 +79,8 @@ export function checkHistories(context: Context): Finding[] {
     'Decide which history is right. Often volumes were not mounted at a start. If a restore is half done, finish it instead.';
   const stop =
     'Stop ALL members of the other history. Start those that you can give their right directories, and skip the other steps for them.';
-  const force = `Only if the right history has no majority left, continue with its newest member, which the doctor names when it sees only this history. Stop it, ${recoverText}`;
+  const force =
+    'Only if the right history has no majority left, continue with its newest member, which the doctor names when it sees only this history. Stop it';
   return [
     {
       code: 'history-mismatch',
@@ -89,7 +90,7 @@ export function checkHistories(context: Context): Finding[] {
       steps: [
         { ...step(decide), details },
         step(stop),
-        step(force, recoverCommand(keepDirectoryFlag)),
+        recoverStep(force, keepDirectoryFlag),
         ...followSteps(context, context.view.members),
       ],
     },

@@ -4,12 +4,14 @@ import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
-import { followSteps, keepDirectoryFlag, recoverCommand, recoverText } from './replacement.ts';
+import { followSteps, keepDirectoryFlag, recoverStep } from './replacement.ts';
 
 type Situation = Context & Comparison;
 
 export const startText =
   'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.';
+const lastResortText =
+  'If the cluster has a continuous backup, give "quorate recover" its location in --backup. The command then keeps the writes that only the backup has, also if no member has data.';
 const condition = 'Only if a majority is lost for good';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
@@ -27,7 +29,7 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
     ...intactMajority(situation),
     { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
     ...comparison(situation, source),
-    step(`Stop ${name}, ${recoverText}`, recoverCommand(...flags)),
+    recoverStep(`Stop ${name}`, ...flags),
     ...rejoin(situation, source),
   ];
   return { steps, recoverFrom: source.id };
@@ -76,12 +78,9 @@ function stepsWithoutSource(situation: Situation): Step[] {
   const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
   const learner = candidates.find(({ responder }) => responder?.now.isLearner === true);
   const last = ({ id }: Candidate) =>
-    step(
-      `Only if the data of all voters is lost, stop the learner ${nameOf(situation, id)}, ${recoverText}`,
-      recoverCommand(keepDirectoryFlag),
-    );
+    recoverStep(`Only if the data of all voters is lost, stop the learner ${nameOf(situation, id)}`, keepDirectoryFlag);
   return [
-    { ...step(verdict), details: [...reasons, ...remarks] },
+    { ...step(verdict), details: [...reasons, ...remarks, lastResortText] },
     ...comparison(situation, undefined),
     ...(learner === undefined ? [] : [last(learner)]),
   ];

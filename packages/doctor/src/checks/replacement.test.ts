@@ -67,7 +67,10 @@ test('a removed etcd member is added as a learner only if there is room for one'
 });
 
 test('after a recovery the other members join the member that has the data', () => {
-  const recovery = ['quorate recover <its usual flags>', 'quorate recover --keep=http://p2:1 <its usual flags>'];
+  const recovery = [
+    'quorate recover --backup=<location of the backup> <its usual flags>',
+    'quorate recover --keep=http://p2:1 <its usual flags>',
+  ];
   for (const program of [piloted, quorate]) {
     assert.deepEqual(
       commands(examine(all({ ...program, members, leader: 0n, connected: [] }, [2n])))?.slice(2),

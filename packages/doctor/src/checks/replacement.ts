@@ -10,9 +10,18 @@ import { mayHaveUsers } from './releases.ts';
 export const recoverCommand = (...flags: readonly string[]): string =>
   ['quorate recover', ...flags, '<its usual flags>'].join(' ');
 
-export const recoverText = 'run this command on its machine, and start it as usual:';
+const recoverText = 'run this command on its machine, and start it as usual:';
 export const keepDirectoryFlag = '--keep=<its data directory>';
 const keepFlag = (source: ListedMember | undefined): string => `--keep=${shellWord(source?.peerUrls[0] ?? 'PEER-URL')}`;
+
+const backupText =
+  'Does the cluster have a continuous backup? It may have acknowledged writes that every remaining member lacks. The command compares the member with that backup, and keeps the newer writes. If there is no backup, use --without-backup instead of --backup.';
+
+/** No call tells whether a backup exists, so the command runs only after the operator has answered that. */
+export const recoverStep = (opening: string, ...flags: readonly string[]): Step => ({
+  ...step(`${opening}, ${recoverText}`, recoverCommand(...flags, '--backup=<location of the backup>')),
+  details: [backupText],
+});
 
 /**
  * Returns the step that gives a member a new id and the data of the others.

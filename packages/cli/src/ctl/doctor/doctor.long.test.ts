@@ -54,7 +54,7 @@ test('one endpoint leads to all members, and the survivor of a lost majority is 
   const lost = await doctor(`--endpoints=${survivor.endpoint} --command-timeout=1s`);
   assert.deepEqual([lost.exitCode, codesOf(lost)], [7, ['majority-lost']]);
   assert.equal(lost.findings[0]?.recoverFrom, survivor.id.toString(16));
-  assert.equal(commandsOf(lost)[2], 'quorate recover <its usual flags>');
+  assert.equal(commandsOf(lost)[2], 'quorate recover --backup=<location of the backup> <its usual flags>');
 });
 
 test('data directories and their overviews name the member to recover from', async (t) => {

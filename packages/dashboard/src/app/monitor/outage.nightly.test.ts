@@ -29,7 +29,7 @@ async function checkViews(page: Page, deadAddress: string): Promise<void> {
   assert.deepEqual(await show('Load', 'Requests'), []);
   assert.deepEqual(await show('Cluster', 'The cluster has no leader.'), ['Snapshot…', 'Defragment…']);
   await page.getByText('Further steps').first().click();
-  await page.getByText('quorate recover <its usual flags>').waitFor();
+  await page.getByText('quorate recover --backup=<location of the backup> <its usual flags>').waitFor();
   await assertAccessible(page);
 }
 
