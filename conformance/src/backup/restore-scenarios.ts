@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { Machine } from '../autopilot/machine.ts';
-import { killAll, startAll, timingFlags, whenWhole } from '../autopilot/site.ts';
+import { killAll, timingFlags } from '../autopilot/site.ts';
 import type { Message } from '../grpc/services.ts';
-import { Page } from '../lab/page.ts';
 import type { BackupSite } from './backup-site.ts';
+import { addOthers, copyBackup } from './manual.ts';
 import { restoreCluster, restoreMember, startRestored } from './new-history.ts';
 import { frequentSnapshots, moreSnapshots, save } from './progress.ts';
 import { request, revisionOf, write } from './requests.ts';
@@ -61,22 +61,9 @@ async function followProductionPage(site: BackupSite): Promise<void> {
   await job.stop();
   await write(first, 'not saved');
   await killAll(cluster);
-  const page = new Page('production');
-  // The site's directory stands for the working directory of the backup's machine, and for root's home on `m1`.
-  const inSite = (word: string) =>
-    word
-      .replace(/=(\/root\/)?restored$/, `=${site.directory}/restored`)
-      .replace('https://10.0.0.1:2380', first.peerUrl);
-  const words = `${page.inline('backup restore')} ${page.inline('--name=m1')}`.split(' ').slice(2);
-  await site.target.run(...words.filter((word) => !word.startsWith('--from=')).map(inSite));
   for (const machine of cluster) machine.kind = 'quorate';
-  await first.recover(inSite(page.inline('--keep=').replace('quorate recover ', '')));
-  await startAll([first]);
-  for (const [i, machine] of others.entries()) {
-    await machine.recover(`--keep=${first.peerUrl}`);
-    machine.start();
-    await whenWhole(cluster.slice(0, i + 2));
-  }
+  await first.recover(...copyBackup(site));
+  await addOthers(first, others);
   await expectOneCluster(cluster, 'saved');
 }
 

@@ -31,7 +31,7 @@ export const advice = {
   'restore/no-checksum':
     'Name a file that "ctl snapshot save" has written. A copy of member/snap/db needs --skip-hash-check.',
   'restore/data-dir': 'A restore needs a new directory. Choose another --data-dir.',
-  'backup/empty': 'Set --from to the value that "backup run" had for --to.',
+  'backup/empty': 'Name the location that "backup run" had in --to.',
   // The settings of a member
   'config/advertise': 'Add --advertise-client-urls with the URL at which clients reach this member.',
   'config/bind': 'Listen on an IP address or on 0.0.0.0, and put the name into the advertised URL.',

@@ -1,17 +1,21 @@
 export { type Changed, canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
+export { compareWithBackup } from './command/compare-backup.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export {
+  type BackupMoment,
   type Choice,
   type Copy,
   damageOf,
   type Findings,
   memberAt,
   type OtherMember,
+  ownerOf,
   repairFindingsOf,
+  type SavedState,
 } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
 export { type FilesSummary, summarizeFiles } from './command/summarize-files.ts';
-export type { Plan, Verdict } from './command/verdict.ts';
+export { type Plan, type Verdict, withRevision } from './command/verdict.ts';
 export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';

@@ -36,6 +36,7 @@ export { Member } from './member/member.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export {
+  type ContinuousBackup,
   type DirectoryPaths,
   MemberRecovery,
   type MemberRecoveryDeps,

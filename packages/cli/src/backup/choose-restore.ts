@@ -32,6 +32,8 @@ export interface RestoreCaller {
   readonly member: string;
   /** The highest revision that the caller has found outside the backup. The bump leads far above it. */
   readonly highestRevision?: number;
+  /** The caller may discard the database, so `write` does not record the restore in the backup. */
+  readonly isTentative?: boolean;
 }
 
 /** What a restore contains. */
@@ -89,7 +91,7 @@ export async function chooseRestore(source: Source, flags: FlagValues, caller: R
 
   const record = async ({ plan, bump }: RestorePlan): Promise<number> => {
     try {
-      if (bump > 0) await recordRestore(source.store, { ...recordOf(plan), bump });
+      if (bump > 0 && caller.isTentative !== true) await recordRestore(source.store, { ...recordOf(plan), bump });
       return bump;
     } catch (error) {
       const effect = givenBump === undefined ? ', so its revision comes from the clock' : '';

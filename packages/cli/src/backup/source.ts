@@ -2,17 +2,7 @@ import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  baseNameOf,
-  chooseUsers,
-  createDecoding,
-  type Moment,
-  openStore,
-  type Plan,
-  type RestoreDeps,
-  withPlan,
-  writeDatabase,
-} from '@quorate/backup/parts';
+import { baseNameOf, createDecoding, type Moment, openStore, type Plan, type RestoreDeps } from '@quorate/backup/parts';
 import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { cleanUpOnSignal } from '../clean-up-on-signal.ts';
@@ -72,18 +62,6 @@ export function withSource(
       store.close();
     }
   });
-}
-
-/** Writes a database with the last state of a backup. */
-export function writeLatest(invocation: Invocation, location: string, path: string): Promise<void> {
-  const moment = { timeline: timelineOf(invocation.flags) };
-  const write = (source: Source) =>
-    withPlan(source, moment, async (plan) => {
-      const { snapshot: usersFrom, doubt } = await chooseUsers(source, plan, moment);
-      await writeDatabase(source, { ...plan, usersFrom }, path);
-      if (doubt !== undefined) source.note(`Warning: in ${location}, ${doubt}.`);
-    });
-  return withSource(invocation, write, location);
 }
 
 export const timelineOf = (flags: FlagValues): string | undefined =>

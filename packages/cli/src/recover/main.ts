@@ -1,3 +1,4 @@
+import { momentFlags } from '../backup/moment-flags.ts';
 import { type CommandTree, lazyModule, type Program } from '../command-line/command.ts';
 import { flag } from '../command-line/flag.ts';
 import { isValueOptional, longFlag } from '../command-line/read-flags.ts';
@@ -5,7 +6,9 @@ import { runCommand } from '../command-line/run-command.ts';
 import { clientFlags } from './client-flags.ts';
 
 const flags = [
-  flag('yes', 'bool', 'carries out the plan without a question', { short: 'y' }),
+  flag('yes', 'bool', 'carries out the plan without a question, also without the question for a backup', {
+    short: 'y',
+  }),
   flag('dry-run', 'bool', 'prints the plan, and changes nothing'),
   flag(
     'summary-file',
@@ -15,28 +18,33 @@ const flags = [
   flag(
     'keep',
     'string',
-    'the data to continue with: the peer URL of a running member, a saved snapshot, or a data directory',
+    'the data to continue with: the peer URL of a running member, a data directory, a saved snapshot, or the directory or s3://bucket/prefix of a continuous backup',
   ),
+  flag(
+    'backup',
+    'string',
+    'the directory or s3://bucket/prefix of a continuous backup; the plan keeps the newer writes of the member and the backup',
+  ),
+  flag(
+    'without-backup',
+    'bool',
+    'continues without the writes that only a continuous backup has, and asks for no backup',
+  ),
+  ...momentFlags,
+  flag('identity-file', 'string', 'the file with the secret keys of an encrypted backup'),
   flag(
     'compare',
     'strings',
     'other data directories to show beside that of the member; here and in --keep, DATA-DIR+WAL-DIR names a separate log',
   ),
   flag('replace', 'bool', 'lets the member rejoin its cluster although its files seem usable'),
-  flag('salvage', 'bool', 'salvages the files although they seem usable; the next three flags imply it'),
+  flag('salvage', 'bool', 'salvages the files although they seem usable; the next two flags imply it'),
   flag(
     'combine',
     'strings',
     'directories of other members, or saved snapshots, that may have what is damaged here. DATA-DIR+WAL-DIR names a separate log',
   ),
-  flag(
-    'backup',
-    'string',
-    'the directory or s3://bucket/prefix of a continuous backup that may have what is damaged here',
-  ),
   flag('output-dir', 'string', 'writes the salvaged data to this new data directory, and changes no other'),
-  flag('timeline', 'string', 'the timeline of --backup, if the backup has several'),
-  flag('identity-file', 'string', 'the file with the secret keys of --backup, if the backup is encrypted'),
   flag('unit', 'string', "takes the member's settings from this systemd unit, a name or a file"),
   flag('environment-file', 'string', "takes the member's variables from this file, such as /etc/default/quorate"),
   flag('endpoints', 'strings', 'the client addresses of the other members, if their advertised URLs do not work here'),
@@ -54,10 +62,13 @@ export const tree: CommandTree = {
 
 Give it the flags, the variables or the configuration file of the member. Without any, it reads the systemd unit
 quorate.service or etcd.service. It shows what the directory and the other members have, proposes one plan, and asks.
-It deletes nothing. Afterwards, start the member with its usual settings.`,
+It deletes nothing. With --keep=LOCATION, --time or --revision, it restores a moment of a continuous backup.
+Afterwards, start the member with its usual settings.`,
     examples: `  quorate recover
   quorate recover --config-file=quorate.yaml --dry-run
   quorate recover --config-file=quorate.yaml --keep=backup.db
+  quorate recover --backup=s3://backups/etcd
+  quorate recover --keep=/var/backups/etcd --time="10m ago"
   quorate recover --unit=etcd --output-dir=/var/lib/etcd-salvaged`,
     flags,
     run: lazyModule(() => import('./recover.ts'))('recover'),

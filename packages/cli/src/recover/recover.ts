@@ -10,40 +10,55 @@ import {
   planRecovery,
   summarizeFiles,
   type Verdict,
+  withRevision,
 } from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
+import type { MemberConfig } from 'quorate/config';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
+import { momentFlags } from '../backup/moment-flags.ts';
 import { badArguments } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
+import type { FlagValues } from '../command-line/flag.ts';
 import { readLine } from '../command-line/read-line.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
+import { choiceLines, repeatCommand } from './repeat-command.ts';
+import type { OpenBackup } from './with-backup.ts';
 
 /** A member that has just been started needs some seconds until it responds and is a voter. */
 const patienceMs = 15_000;
 const pauseMs = 500;
 
+const momentNames = momentFlags.map(({ name }) => name);
+
 /** Examines a stopped member, proposes a plan, and carries it out. */
 export async function recover(invocation: Invocation): Promise<void> {
-  const { program, flags } = invocation;
-  if (flags.isSet('keep') && (await isContinuousBackup(flags.text('keep')))) {
-    throw new ExitError(exitCodes.badArguments, '--keep cannot read a continuous backup', {
-      advice: 'Restore each member with "quorate backup restore --from=LOCATION".',
-    });
-  }
+  const { flags } = invocation;
+  const { location, keep } = await sourcesOf(flags);
+  const output = flags.text('output-dir');
   const options: MemberRecoveryOptions = {
-    keep: flags.isSet('keep') ? choiceOf(flags.text('keep')) : undefined,
+    keep,
     compared: flags.list('compare').map(pathsOf),
     replaces: flags.isOn('replace'),
     isDryRun: flags.isOn('dry-run'),
-    ...salvageOptionsOf(invocation),
+    isWithoutBackup: flags.isOn('without-backup'),
+    salvages: flags.isOn('salvage'),
+    combined: flags
+      .list('combine')
+      .map(pathsOf)
+      .map((paths) => ({ ...paths, isFile: statSync(paths.path).isFile() })),
+    outputPath: output === '' ? undefined : resolve(output),
   };
-  const { salvages, combined, backup, outputPath } = options;
-  if ((salvages || combined?.length || backup || outputPath) && (options.replaces || options.keep?.kind === 'cluster'))
-    throw badArguments('a member that joins a running cluster gets its data from there, and needs no salvage');
-  if (options.replaces === true && options.keep !== undefined && options.keep.kind !== 'cluster')
+  const salvages = options.salvages || options.combined?.length || output !== '';
+  if (options.replaces === true && keep !== undefined && keep.kind !== 'cluster')
     throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');
+  if ((salvages || location) && (options.replaces || keep?.kind === 'cluster'))
+    throw badArguments(
+      'a member that joins a running cluster gets its data from there, and needs no salvage or backup',
+    );
+  if (keep?.kind === 'backup' && (salvages || options.isWithoutBackup))
+    throw badArguments('a restore of the backup cannot have --without-backup, --salvage, --combine or --output-dir');
   // A unit may change the working directory.
   for (const name of ['cacert', 'cert', 'key', 'password-file', 'identity-file', 'summary-file'])
     if (flags.text(name) !== '') flags.set(name, resolve(flags.text(name)));
@@ -52,30 +67,48 @@ export async function recover(invocation: Invocation): Promise<void> {
     throw badArguments(
       "remove force-new-cluster from the member's settings: each start with it removes the other members",
     );
-  const say = (...lines: readonly string[]): void =>
-    void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);
-  if (source !== undefined) say(`The settings are from ${source}.`);
+  if (source !== undefined) say(invocation, `The settings are from ${source}.`);
+  if (location === undefined) return run(invocation, config, { ...options, serviceUser });
+  const { withBackup } = await import('./with-backup.ts');
+  await withBackup(invocation, { location, isChosen: keep?.kind === 'backup' }, (backup) => {
+    // Even a backup whose writes are unwanted shows which revisions clients have seen.
+    const used = { backup: options.isWithoutBackup ? undefined : backup, savedRevision: backup.highestRevision };
+    return run(invocation, config, { ...options, ...used, serviceUser }, backup.record);
+  });
+}
+
+const say = ({ program }: Invocation, ...lines: readonly string[]): void =>
+  void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);
+
+async function run(
+  invocation: Invocation,
+  config: MemberConfig,
+  options: MemberRecoveryOptions,
+  record?: OpenBackup['record'],
+): Promise<void> {
   const cleanup = new CleanupStack();
   const deps = { logger: silentLogger, withMembership: withMembership(invocation, config) };
   await withExitCodes(async () => {
-    const recovery = await openRecovery(deps, config, { ...options, serviceUser }, cleanup);
+    const recovery = await openRecovery(deps, config, options, cleanup);
     const [findings, verdict] = await examine(recovery, options.isDryRun === true ? 0 : patienceMs);
-    say(...describeFindings(findings, Date.now()), '');
+    say(invocation, ...describeFindings(findings, Date.now()), '');
     writeSummary(invocation, findings, false);
-    if (verdict.kind === 'needless') return say(`Nothing to recover. ${verdict.reason}`);
+    if (verdict.kind === 'needless') return say(invocation, `Nothing to recover. ${verdict.reason}`);
     if (verdict.kind === 'refused') {
-      say(`Nothing was changed. ${verdict.reason}`);
+      say(invocation, `Nothing was changed. ${verdict.reason}`, ...choiceLines(invocation, verdict.choices ?? []));
       throw new SilentExit(exitCodes.failure);
     }
-    say(...planLines(verdict), '');
+    say(invocation, ...planLines(verdict), '');
     await recovery.checkSpace(verdict);
-    if (options.isDryRun === true) return say('Nothing was changed, because of --dry-run.');
-    if (!flags.isOn('yes')) await confirm(program, recovery, verdict);
+    if (options.isDryRun === true) return say(invocation, 'Nothing was changed, because of --dry-run.');
+    if (!invocation.flags.isOn('yes')) await confirm(invocation, recovery, verdict);
+    const revision = verdict.revision && (await record?.(verdict.revision));
     writeSummary(invocation, findings, true);
-    const { aside, report } = await recovery.carryOut(findings, verdict);
+    const { aside, report } = await recovery.carryOut(findings, revision ? withRevision(verdict, revision) : verdict);
     const reportLines =
       report === undefined ? [] : [`The report ${report} lists the lost revisions and the doubtful keys.`];
-    say(`Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`, ...reportLines, verdict.next);
+    const done = `Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`;
+    say(invocation, done, ...reportLines, verdict.next);
   }).finally(() => cleanup.close());
 }
 
@@ -102,39 +135,53 @@ const planLines = ({ summary, losses, space }: Plan): string[] => [
   ...(space === undefined ? [] : describeSpace(space)).map((line) => `  - ${line}`),
 ];
 
-/** Members may start or stop while the person thinks, so the plan must still be the same after the answer. */
-async function confirm({ stdin, stdout }: Program, recovery: MemberRecovery, plan: Plan): Promise<void> {
-  stdout.write('Carry out this plan? [y/N] ');
+async function ask({ stdin, stdout }: Program, question: string): Promise<string> {
+  stdout.write(`${question} `);
   const answer = await readLine(stdin).finally(() => stdin.pause());
   if (stdin.isTTY !== true) stdout.write('\n');
-  if (!/^\s*y(es)?\s*$/i.test(answer))
-    throw new ExitError(
-      exitCodes.failure,
-      `nothing was changed${stdin.isTTY !== true && answer === '' ? '; scripts need --yes' : ''}`,
-    );
+  if (stdin.isTTY !== true && answer === '')
+    throw new ExitError(exitCodes.failure, 'nothing was changed; scripts need --yes');
+  return answer.trim();
+}
+
+/** Members may start or stop while the person thinks, so the plan must still be the same after the answer. */
+async function confirm(invocation: Invocation, recovery: MemberRecovery, plan: Plan): Promise<void> {
+  const { program } = invocation;
+  if (
+    plan.asksForBackup === true &&
+    !/^no?$/i.test(await ask(program, 'Does the cluster have a continuous backup? [Y/n]'))
+  ) {
+    const command = repeatCommand(invocation, ['--backup=LOCATION']);
+    throw new ExitError(exitCodes.failure, `nothing was changed. Add the backup's directory or S3 URL:\n  ${command}`);
+  }
+  if (!/^y(es)?$/i.test(await ask(program, 'Carry out this plan? [y/N]')))
+    throw new ExitError(exitCodes.failure, 'nothing was changed');
   const [, again] = await examine(recovery, 0);
   if (again.kind !== 'plan' || String(planLines(again)) !== String(planLines(plan)))
     throw new ExitError(exitCodes.failure, 'the other members have changed meanwhile: run the command again');
 }
 
-function salvageOptionsOf(invocation: Invocation): MemberRecoveryOptions {
-  const { flags } = invocation;
-  const [backup, output] = [flags.text('backup'), flags.text('output-dir')];
-  const name = backup.includes('://') ? backup : resolve(backup);
-  return {
-    salvages: flags.isOn('salvage'),
-    combined: flags
-      .list('combine')
-      .map(pathsOf)
-      .map((paths) => ({ ...paths, isFile: statSync(paths.path).isFile() })),
-    backup: backup === '' ? undefined : { name, write: (path) => writeBackup(invocation, name, path) },
-    outputPath: output === '' ? undefined : resolve(output),
-  };
-}
-
-async function writeBackup(invocation: Invocation, location: string, path: string): Promise<void> {
-  const { writeLatest } = await import('../backup/source.ts');
-  await writeLatest(invocation, location, path);
+/** Returns the location of the continuous backup, and the data that the operator has chosen. */
+async function sourcesOf(flags: FlagValues): Promise<{ location?: string; keep?: MemberRecoveryOptions['keep'] }> {
+  const locationOf = (text: string) => (text.includes('://') ? text : resolve(text));
+  const keepsBackup = flags.isSet('keep') && (await isContinuousBackup(flags.text('keep')));
+  const name = keepsBackup ? 'keep' : 'backup';
+  const keep = flags.isSet('keep') && !keepsBackup ? choiceOf(flags.text('keep')) : undefined;
+  if (flags.text(name) === '') {
+    if (flags.isSet('backup')) throw badArguments('--backup is empty; without a backup, use --without-backup');
+    const needless = momentNames.find((one) => flags.isSet(one));
+    if (needless !== undefined) throw badArguments(`--${needless} needs a continuous backup in --keep or --backup`);
+    return { keep };
+  }
+  const location = locationOf(flags.text(name));
+  if (flags.isSet('backup') && locationOf(flags.text('backup')) !== location)
+    throw badArguments('--keep and --backup name different backups');
+  if (!keepsBackup && !flags.isSet('time') && !flags.isSet('revision')) return { location, keep };
+  if (keep !== undefined)
+    throw badArguments('--time and --revision restore the backup, so --keep cannot name other data');
+  // An interrupted restore continues only for the same moment.
+  const moment = momentNames.filter((one) => flags.isSet(one)).map((one) => `--${one}=${flags.text(one)}`);
+  return { location, keep: { kind: 'backup', text: [location, ...moment].join(' ') } };
 }
 
 /** Recognizes the target of a continuous backup, and the folder of one of its timelines. */

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryDir, run, scratchDir } from '@quorate/harness';
+import { clockRevision } from '@quorate/recovery';
 import { reusablePorts } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
 
@@ -20,8 +21,10 @@ test('--summary-file describes the files from before the plan, and tells whether
     const { state, owner, voters, revision, hasBegun } = JSON.parse(readFileSync(file, 'utf8'));
     return [state, owner, voters, revision, hasBegun];
   }
+  const leastRevision = clockRevision(Date.now());
   const copy = `--data-dir=${join(folder, 'copy')}`;
   const keep = `--keep=${join(dataDir, 'member', 'snap', 'db')}`;
   assert.deepEqual(await summarize(copy, keep, '--yes'), ['empty', undefined, [], 0, true]);
-  assert.deepEqual(await summarize(copy, '--dry-run'), ['usable', 'm1', ['m1'], 1_000_000_002, false]);
+  const summary = await summarize(copy, '--dry-run');
+  assert.deepEqual(summary, ['usable', 'm1', ['m1'], Math.max(summary[3], leastRevision), false]);
 });

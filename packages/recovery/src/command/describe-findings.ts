@@ -3,6 +3,7 @@ import { describeInstance } from '@quorate/storage';
 import { counted } from '@quorate/text-formats';
 import {
   type Copy,
+  chosenCopy,
   damageOf,
   type Findings,
   isAlive,
@@ -22,10 +23,11 @@ const rowLines = (rows: readonly Row[]): string[] => {
 /** Returns the lines that tell a person what the directories and the other members have. */
 export function describeFindings(findings: Findings, nowMs: number): string[] {
   const { name, own, compared, choice, earlierCopies, others } = findings;
-  const chosen = choice === undefined || choice.kind === 'cluster' ? [] : [choice.copy];
-  const more = [...compared, ...chosen].filter(
-    ({ layout }, i, all) => layout !== own.layout && all.findIndex((one) => one.layout.root === layout.root) === i,
-  );
+  const more = compared
+    .concat(chosenCopy(choice) ?? [])
+    .filter(
+      ({ layout }, i, all) => layout !== own.layout && all.findIndex((one) => one.layout.root === layout.root) === i,
+    );
   const asideRows = earlierCopies.map((path): Row => ['set aside', path]);
   const otherRows = others.map((one): Row => [nameAt(findings, one.url), describeOther(findings, one)]);
   const nobody = findings.outputPath === undefined ? 'No other member is known.' : 'No other member was asked.';
@@ -33,8 +35,21 @@ export function describeFindings(findings: Findings, nowMs: number): string[] {
     `This member, ${name}, in ${own.layout.root}:`,
     ...rowLines([...copyRows(own, nowMs), ...asideRows]),
     ...more.flatMap((copy) => [`${copy.layout.root}:`, ...rowLines(copyRows(copy, nowMs))]),
+    ...backupLines(findings),
     ...(others.length === 0 ? [nobody] : ['Other members:', ...rowLines(otherRows)]),
   ];
+}
+
+function backupLines({ backupName, saved }: Findings): string[] {
+  if (saved === undefined) return [];
+  const { moment, copy } = saved;
+  const instance = moment.instanceId === undefined ? '' : `, instance ${moment.instanceId}`;
+  const rows: Row[] = [
+    ['moment', moment.text],
+    ['data of', `cluster ${moment.clusterId}${instance}`],
+    ['keys', `${copy.contents.database?.liveKeys ?? 0} at revision ${moment.revision}`],
+  ];
+  return [`The backup in ${backupName}:`, ...rowLines(rows)];
 }
 
 function stateText(copy: Copy): string {

@@ -65,12 +65,48 @@ interface Listener {
 
 export type OtherMember = RunningMember | Listener;
 
+/** A moment of a continuous backup. */
+export interface BackupMoment {
+  readonly timeline: string;
+  readonly revision: number;
+  /** The cluster id, in hexadecimal. */
+  readonly clusterId: string;
+  readonly instanceId: string | undefined;
+  /** The operator has chosen the users and roles. */
+  readonly hasChosenUsers: boolean;
+  /** Describes the moment for a person. */
+  readonly text: string;
+}
+
+/**
+ * `member` and `backup` name the one that provably has all writes of the other. `revision` is that of the member's
+ * files, without the uncommitted entries that the backup contradicts.
+ */
+export type Comparison =
+  | { readonly kind: 'member'; readonly revision: number }
+  | { readonly kind: 'backup'; readonly revision: number; readonly dropsEntries: boolean }
+  /** `reason` continues a sentence that begins with "the backup". */
+  | { readonly kind: 'doubt'; readonly reason: string };
+
+/** A moment of a continuous backup, whose database is in `copy`. */
+export interface SavedState {
+  readonly moment: BackupMoment;
+  readonly copy: Copy;
+  /** It is missing if the member has no files to compare. */
+  readonly comparison?: Comparison | undefined;
+}
+
 /** The value of `--keep`. */
 export type Choice = { readonly text: string } & (
   | { readonly kind: 'cluster'; readonly url: string }
+  | { readonly kind: 'backup' }
   | { readonly kind: 'directory'; readonly copy: Copy }
   | { readonly kind: 'snapshot'; readonly copy: Copy; readonly lacksChecksum?: boolean }
 );
+
+/** Returns the files that the operator has chosen. */
+export const chosenCopy = (choice: Choice | undefined): Copy | undefined =>
+  choice !== undefined && 'copy' in choice ? choice.copy : undefined;
 
 /** All that `quorate recover` knows when it makes its plan. */
 export interface Findings {
@@ -85,7 +121,7 @@ export interface Findings {
   readonly compared: readonly Copy[];
   /** The directories with files that were set aside earlier. */
   readonly earlierCopies: readonly string[];
-  /** The highest revision in those directories. */
+  /** Clients may have seen this revision, as those directories, the backup or the clock show. */
   readonly earlierRevision: number;
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
@@ -96,6 +132,14 @@ export interface Findings {
   readonly outputPath?: string | undefined;
   /** The result of the salvage that a verdict has asked for, or the reason why there is none. */
   readonly salvage?: SalvageResult | string | undefined;
+  /** The location of the continuous backup, if the plan may use its writes. */
+  readonly backupName?: string | undefined;
+  /** The moment of that backup that a verdict has asked for. */
+  readonly saved?: SavedState | undefined;
+  /** The moment of that backup that the salvage has read. */
+  readonly salvagedMoment?: BackupMoment | undefined;
+  /** The operator has said that the plan needs no backup. */
+  readonly isWithoutBackup?: boolean;
   /** It has one of the own URLs only if a member responds there. */
   readonly others: readonly OtherMember[];
 }

@@ -141,9 +141,9 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
     /the only one of the cluster \| The revision jumps [^|]*$/,
   ],
   [
-    'warns of the clients of another history',
+    'starts no cluster beside another history that serves',
     keepOwn(copy(), [leader({ objection: 'other', last: { index: 1, term: 1 } })]),
-    /only m2 has are lost\. \| Clients of m2 use the other data[^|]*$/,
+    /^refused: A cluster runs with a majority.* Stop m2 first/,
   ],
   [
     'waits for a member that may run',
@@ -309,8 +309,13 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   ],
   [
     'forces it against another history',
-    keepOwn(copy({}, interrupted('recover', forcing)), [leader({ objection: 'x' })]),
+    keepOwn(copy({}, interrupted('recover', forcing)), [running(2, { objection: 'x' })]),
     /^continue forces: finish/,
+  ],
+  [
+    'does not force it while another history serves',
+    keepOwn(copy({}, interrupted('recover', forcing)), [leader({ objection: 'x' })]),
+    /^refused: .* Stop m2 first/,
   ],
   [
     'drops interrupted work for another choice',

@@ -20,6 +20,7 @@ import {
   urlsOf,
   withData,
 } from './findings.ts';
+import { askForSource, newerBackupLines, readBackup } from './plan-backup.ts';
 import { planSalvage } from './plan-salvage.ts';
 import { askForChoice, backupText, needless, type Plan, refused, startText, type Verdict } from './verdict.ts';
 
@@ -40,7 +41,15 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const mayVote = copy === own && !findings.wantsSalvage && isIntact && !contents.mayLackEntries && !isMoved;
   // Other members have the write that is cut off this log. A single member would use its revision again.
   const losesCutWrite = own.healable !== undefined && contents.isLogCut === true && members.length === 1;
-  if (mayVote && !losesCutWrite && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
+  const { backupName, saved } = findings;
+  // Only other members can show that these files have all writes. Without them, the backup may show the opposite.
+  const needsBackup = backupName !== undefined && related.length === 0 && saved?.comparison?.kind !== 'member';
+  if (
+    mayVote &&
+    !losesCutWrite &&
+    !needsBackup &&
+    (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))
+  ) {
     if (state.kind === 'damaged' || state.kind === 'incomplete') {
       const work = { kind: 'continue', rebuilds: false, forces: false } as const;
       const losses = related.length === 0 ? [] : ['If the running members have the wrong data, stop them first.'];
@@ -56,11 +65,23 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const salvages = findings.wantsSalvage || (contents.damage?.kind === 'unusable' && !rebuilds && !hasLoneDatabase);
   const obstacle = findObstacle(
     findings,
-    salvages ? { ...copy, contents: { ...contents, hasWrites: true } } : copy,
+    salvages || (backupName !== undefined && saved?.moment.revision !== 1)
+      ? { ...copy, contents: { ...contents, hasWrites: true } }
+      : copy,
     related,
   );
   if (obstacle !== undefined) return refused(obstacle);
+  const serving = findServingCluster(findings);
+  if (serving !== undefined) return serving;
   if (salvages) return planSalvagedCluster(findings, copy);
+  if (backupName !== undefined) {
+    if (saved?.comparison === undefined) return readBackup(copy);
+    if (saved.comparison.kind === 'doubt') {
+      const doubt = `Nothing proves that the backup has all writes of ${layout.root}, or the reverse: the backup ${saved.comparison.reason}.`;
+      return askForSource(findings, copy, saved.moment, doubt);
+    }
+    if (saved.comparison.kind === 'backup') return planBackupRestore(findings, copy);
+  }
   if (!isIntact && !rebuilds) {
     if (contents.database !== undefined && contents.damage?.place !== 'database') return planRestore(findings, copy);
     return refused(`The database in ${layout.root} is lost, and the log cannot rebuild it. ${backupText}`);
@@ -84,13 +105,22 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   } as const;
   const files = rebuilds ? `a database that is rebuilt from the log in ${layout.wal}` : `the data in ${layout.root}`;
   const losses = [
+    ...(saved === undefined
+      ? []
+      : [`The backup ends at revision ${saved.moment.revision}, and these files have all its writes.`]),
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
     ...(copy !== own && own.contents.hasWrites ? [`Writes that only ${own.layout.root} has are lost.`] : []),
     ...(contents.isLogCut ? [cutLogText] : []),
     ...(hasAllWrites ? [] : [jumpText(revision)]),
     ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),
   ];
-  return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work, space: source && copy.sizes });
+  return asOnlyMember(findings, copy, {
+    summary: `continue with ${files}`,
+    losses,
+    work,
+    revision: work.revision,
+    space: source && copy.sizes,
+  });
 }
 
 /** Returns why these files must not become a cluster of their own. The operator's choice overrides a doubt. */
@@ -137,6 +167,8 @@ const highestRevision = ({ own, compared, others, earlierRevision }: Findings): 
 export function planRestore(findings: Findings, copy: Copy): Verdict {
   const { layout, contents } = copy;
   const { damage, database } = contents;
+  const serving = findServingCluster(findings);
+  if (serving !== undefined) return serving;
   if (findings.choice?.kind === 'snapshot' && (findings.wantsSalvage || damage !== undefined))
     return planSalvagedCluster(findings, copy);
   if (database === undefined)
@@ -155,7 +187,45 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
   ];
   const summary = `start a new cluster with the keys in ${layout.database}`;
   const work = { kind: 'restore', source: layout, revisionBump } as const;
-  return asOnlyMember(findings, copy, { summary, losses, work, space: { ...copy.sizes, logBytes: 0 } });
+  const revision = database.revision + revisionBump;
+  return asOnlyMember(findings, copy, { summary, losses, work, revision, space: { ...copy.sizes, logBytes: 0 } });
+}
+
+/** Plans a new cluster with a moment of the backup. `continued` is the copy whose writes that moment provably has. */
+export function planBackupRestore(findings: Findings, continued: Copy | undefined): Verdict {
+  const { saved, backupName, own } = findings;
+  const serving = findServingCluster(findings);
+  if (serving !== undefined) return serving;
+  if (saved === undefined) return readBackup(undefined);
+  const { moment, copy } = saved;
+  const { database, damage } = copy.contents;
+  if (database === undefined || damage !== undefined)
+    return refused(`The backup gives no usable database: ${damage?.text ?? 'it is empty'}`);
+  const revision = revisionGap + Math.max(highestRevision(findings), moment.revision);
+  const ownRevision = revisionOf(own.contents) ?? 0;
+  const losses = [
+    ...(continued === undefined ? [] : newerBackupLines(continued, saved)),
+    `Writes after revision ${moment.revision} are lost.`,
+    ...(continued !== own && own.contents.hasWrites
+      ? [`Writes that only ${own.layout.root} has are lost. That directory is at revision ${ownRevision}.`]
+      : []),
+    'Leases get their full TTL again, and a lease without keys may be lost.',
+    jumpText(revision),
+    ...secondClusterText(findings),
+  ];
+  const summary = `restore revision ${moment.revision} of the backup in ${backupName}`;
+  const work = { kind: 'restore', source: copy.layout, revisionBump: revision - database.revision } as const;
+  return asOnlyMember(findings, copy, { summary, losses, work, revision, space: copy.sizes });
+}
+
+/** The new cluster would serve beside the running cluster, and clients would write to both. */
+export function findServingCluster(findings: Findings): Verdict | undefined {
+  const serving = withData(findings.others).filter(({ hasMajority }) => hasMajority);
+  if (serving[0] === undefined) return undefined;
+  const names = listed(serving.map(({ url }) => nameAt(findings, url)));
+  return refused(
+    `A cluster runs with a majority, so this plan would make a second cluster. Stop ${names} first. To join that cluster instead, use ${keepFlag(serving[0].url)}.`,
+  );
 }
 
 const secondClusterText = ({ others }: Findings): string[] =>
@@ -166,6 +236,12 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
   const { outputPath, name } = findings;
   const plan = planSalvage(findings, copy, highestRevision(findings));
   if ('kind' in plan) return plan;
+  const { salvage, salvagedMoment: moment } = findings;
+  const reached = moment !== undefined && typeof salvage === 'object' ? salvage.facts.revision : 0;
+  if (outputPath === undefined && moment !== undefined && reached < moment.revision) {
+    const doubt = `The salvage ends at revision ${reached}, and cannot use the later writes of the backup, which ends at revision ${moment.revision}.`;
+    return askForSource(findings, copy, moment, doubt);
+  }
   const losses = [...plan.losses, ...secondClusterText(findings)];
   if (outputPath === undefined) return asOnlyMember(findings, copy, { ...plan, losses });
   const summary = `write ${outputPath}, on which the member ${name} can ${plan.summary}`;
@@ -181,7 +257,7 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
 export function asOnlyMember(
   findings: Findings,
   copy: Copy,
-  plan: Pick<Plan, 'summary' | 'losses' | 'work' | 'space'>,
+  plan: Pick<Plan, 'summary' | 'losses' | 'work' | 'space' | 'revision'>,
 ): Plan {
   const { own, others, advertisedUrls } = findings;
   const about = (members: readonly OtherMember[], text: (names: string, has: string) => string): string[] => {
@@ -202,10 +278,6 @@ export function asOnlyMember(
       others.filter((one) => !running.includes(one)),
       (names, has) =>
         `Writes that only ${names} ${has} are lost. If that data still exists, or if you have just recovered a member there, start it instead.`,
-    ),
-    ...about(
-      withData(others).filter(({ hasMajority }) => hasMajority),
-      (names) => `Clients of ${names} use the other data until you stop those members.`,
     ),
     ...about(
       others.filter(({ kind }) => kind === 'unreachable' || kind === 'unclear'),

@@ -2,6 +2,7 @@ import { keepFlag } from '../directory/advice.ts';
 import type { Progress } from '../directory/recovery-file.ts';
 import { planRepair } from '../plan/plan-repair.ts';
 import {
+  chosenCopy,
   damageOf,
   type Findings,
   isAlive,
@@ -13,13 +14,21 @@ import {
   repairFindingsOf,
   withData,
 } from './findings.ts';
-import { asOnlyMember, planContinuation, planRestore, planSalvagedCluster } from './plan-new-cluster.ts';
+import { askForBackupText } from './plan-backup.ts';
+import {
+  asOnlyMember,
+  findServingCluster,
+  planBackupRestore,
+  planContinuation,
+  planRestore,
+  planSalvagedCluster,
+} from './plan-new-cluster.ts';
 import { planRejoin } from './plan-rejoin.ts';
 import { askForChoice, backupText, refused, startText, type Verdict } from './verdict.ts';
 
 /** Chooses the one recovery that the findings justify. Where they allow several, the operator must choose. */
 export function planRecovery(findings: Findings): Verdict {
-  const verdict = chooseRecovery(findings);
+  const verdict = withBackupAdvice(findings, chooseRecovery(findings));
   if (findings.own.healable === undefined) return verdict;
   const { space, ambiguousPages = [] } = findings.own.healable;
   const doubts = ambiguousPages.map(ambiguousBitText);
@@ -38,13 +47,25 @@ export function planRecovery(findings: Findings): Verdict {
   };
 }
 
+/** Points to the backup wherever it may have writes that the verdict leaves out. */
+function withBackupAdvice({ backupName, isWithoutBackup, saved, choice }: Findings, verdict: Verdict): Verdict {
+  if (verdict.kind === 'needless' && backupName !== undefined && saved === undefined) {
+    const restore = `The backup was not read. To restore it, stop all members, and add ${keepFlag(backupName)}.`;
+    return { ...verdict, reason: `${verdict.reason} ${restore}` };
+  }
+  if (verdict.kind !== 'plan' || backupName !== undefined || isWithoutBackup === true) return verdict;
+  const { work, progress } = verdict;
+  const mayLose = work.kind === 'restore' || (work.kind === 'continue' && work.revision !== undefined);
+  if (!mayLose || progress !== undefined || choice?.kind === 'snapshot') return verdict;
+  return { ...verdict, losses: [...verdict.losses, askForBackupText], asksForBackup: true };
+}
+
 const ambiguousBitText = (page: number): string =>
   `The plan restores one flipped bit in page ${page}. The checksums of an earlier release cannot exclude that two other bits have flipped instead. That is unlikely, but the page would then have wrong data. To drop the page instead, add --salvage.`;
 
 function chooseRecovery(findings: Findings): Verdict {
   const { own, choice, others, ownUrls } = findings;
-  if (findings.outputPath !== undefined)
-    return planSalvagedCluster(findings, choice === undefined || choice.kind === 'cluster' ? own : choice.copy);
+  if (findings.outputPath !== undefined) return planSalvagedCluster(findings, chosenCopy(choice) ?? own);
   const twin = others.find(({ url }) => ownUrls.includes(url));
   if (twin !== undefined) return refused(`This member still runs at ${twin.url}. Stop it first.`);
   const progress = own.state.kind === 'incomplete' ? own.state.progress : undefined;
@@ -53,6 +74,7 @@ function chooseRecovery(findings: Findings): Verdict {
   if (choice === undefined) return planWithoutChoice(findings);
   if (choice.kind === 'directory') return planContinuation(findings, choice.copy);
   if (choice.kind === 'snapshot') return planRestore(findings, choice.copy);
+  if (choice.kind === 'backup') return planBackupRestore(findings, undefined);
   const named = withData(others).find(({ url }) => url === choice.url);
   if (named === undefined) return refused(`No member with data responds at ${choice.url}.`, true);
   const group = withData(others).filter((one) => isSameCluster(one, named));
@@ -86,10 +108,13 @@ function planWithoutChoice(findings: Findings): Verdict {
     return planForUnusable(findings, related);
   if (isAlive(related)) return planRejoin(findings, related);
   if (state.kind !== 'empty') return planContinuation(findings, own);
+  // Another member may have newer data than the backup.
+  const mayHaveData = others.some((one) => one.kind === 'unclear' || (one.kind === 'waiting' && one.hasDamagedFiles));
+  if (findings.backupName !== undefined && running.length === 0 && !mayHaveData)
+    return planBackupRestore(findings, undefined);
   return refused(
     `${layout.root} has no data, and no cluster with a majority responds. Check the flags and the mount of the directory. ` +
-      `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText} ` +
-      'To restore a continuous backup, run "quorate backup restore".',
+      `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText}`,
   );
 }
 
@@ -115,14 +140,16 @@ function resume(findings: Findings, progress: Progress): Verdict {
   const summary = `finish the interrupted recovery${keep === undefined ? '' : ` with ${keepFlag(keep)}`}`;
   if (work.kind === 'rejoin' || (work.kind === 'continue' && !work.forces))
     return { kind: 'plan', summary, losses, next: startText, work, progress };
-  // Only a repeated choice may go against a running cluster, and a directory never goes against its own one.
+  // The operator chooses again, unless a repeated choice goes against the history of that cluster.
   const living = withData(others).find(
     ({ hasMajority, objection }) =>
       hasMajority && (choice === undefined || (choice.kind === 'directory' && objection === undefined)),
   );
   if (living !== undefined)
     return askForChoice(findings, `A recovery was interrupted, and the cluster at ${living.url} has a majority now.`);
-  const copy = choice === undefined || choice.kind === 'cluster' ? own : choice.copy;
+  const serving = findServingCluster(findings);
+  if (serving !== undefined) return serving;
+  const copy = chosenCopy(choice) ?? own;
   const plan = asOnlyMember(findings, copy, { summary, losses, work });
   return { ...plan, losses: [...new Set(plan.losses)], progress };
 }

@@ -8,7 +8,7 @@ export function planSalvage(
   { salvage: result }: Findings,
   copy: Copy,
   otherRevision: number,
-): Pick<Plan, 'summary' | 'losses' | 'work' | 'space'> | Verdict {
+): Pick<Plan, 'summary' | 'losses' | 'work' | 'space' | 'revision'> | Verdict {
   const { root } = copy.layout;
   if (typeof result === 'string') return refused(result);
   const found = { ...repairFindingsOf(copy), salvage: result && { result, otherRevision } };
@@ -19,5 +19,6 @@ export function planSalvage(
     return { kind: 'refused', reason: `${root} needs a salvage.`, mayPass: false, salvages: copy };
   const { losses, work, space } = plan;
   const summary = `start a new cluster with the ${counted(result?.keys ?? 0, 'key')} that can be salvaged from ${root}`;
-  return { summary, losses, work, space };
+  const revision = result && work.kind === 'restore' ? result.lastRecordRevision + work.revisionBump : undefined;
+  return { summary, losses, work, space, revision };
 }

@@ -23,12 +23,16 @@ export interface Plan {
   /** Tells the operator what to do afterwards. */
   readonly next: string;
   readonly work: Work;
+  /** A new cluster begins at this raised revision. */
+  readonly revision?: number | undefined;
   /** The free space that the new files need. */
   readonly space?: Space | undefined;
   /** The own files are healed first, as a start would heal them. */
   readonly heals?: boolean;
   /** The plan only heals, or only writes another directory. */
   readonly leavesFiles?: boolean;
+  /** The plan may lose writes, and the operator has not said whether a backup exists. */
+  readonly asksForBackup?: boolean;
   readonly replacement?: Replacement | undefined;
   /** The plan finishes this earlier one. */
   readonly progress?: Progress | undefined;
@@ -44,11 +48,23 @@ export type Verdict =
       readonly mayPass: boolean;
       /** The verdict depends on a salvage of this copy, which the findings lack. */
       readonly salvages?: Copy;
+      /** The verdict depends on the backup, which the findings lack. */
+      readonly readsBackup?: { readonly compares: Copy | undefined };
+      /** The command can continue with the flags of one of these choices. */
+      readonly choices?: readonly { readonly flags: readonly string[]; readonly effect: string }[];
     };
+
+/** Returns a plan whose new cluster begins at another raised revision. */
+export function withRevision(plan: Plan, revision: number): Plan {
+  const { work, revision: planned = revision } = plan;
+  if (work.kind === 'continue') return { ...plan, revision, work: { ...work, revision } };
+  if (work.kind === 'rejoin') return plan;
+  return { ...plan, revision, work: { ...work, revisionBump: work.revisionBump + revision - planned } };
+}
 
 export const refused = (reason: string, mayPass = false): Verdict => ({ kind: 'refused', reason, mayPass });
 export const startText = 'Start this member as usual.';
-export const backupText = 'To restore a saved snapshot, add --keep=FILE.';
+export const backupText = 'To restore a saved snapshot or a continuous backup, add --keep=FILE or --keep=LOCATION.';
 export const needless = (reason: string): Verdict => ({ kind: 'needless', reason: `${reason} ${startText}` });
 
 export function askForChoice({ own, compared, earlierCopies, others }: Findings, reason: string): Verdict {
@@ -61,6 +77,7 @@ export function askForChoice({ own, compared, earlierCopies, others }: Findings,
       ({ url, revision }) => `${keepFlag(url)} joins that cluster${revision === 1 ? ', which has no keys' : ''}`,
     ),
     '--keep=FILE restores a saved snapshot',
+    '--keep=LOCATION restores a continuous backup',
   ];
   return refused([`${reason} Repeat the command with one of these flags:`, ...choices].join('\n  '));
 }

@@ -19,38 +19,63 @@ export async function loadKeys(
 ): Promise<Contents> {
   const { database, damage, last, committedIndex } = contents;
   if (database === undefined || damage !== undefined) return contents;
-  const { disk, clock, random } = deps;
-  const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
-  const opened = new CleanupStack();
   let isLoaded = false;
   try {
-    const backend = opened.add(await config.openDatabase(quiet, layout.database, { readOnly: true }));
+    return await withLoadedDatabase(deps, config, layout.database, async (replay) => {
+      isLoaded = true;
+      if ((last?.index ?? 0) <= database.appliedIndex) return contents;
+      const { store } = replay;
+      const entries = await laterEntries(deps, layout, database.appliedIndex);
+      const apply = (part: readonly Entry[]) => {
+        for (const entry of part) replay.apply(entry);
+        return store.currentRevision;
+      };
+      const committedRevision = apply(entries.filter(({ index }) => index <= committedIndex));
+      const hash = store.compactRevision > 0 ? undefined : await hashKeys(store, 0);
+      const committed = {
+        revision: committedRevision,
+        compactRevision: Math.max(0, store.compactRevision),
+        ...(typeof hash === 'object' && { hashOfRecords: hash.hash }),
+      };
+      const revision = apply(entries.filter(({ index }) => index > committedIndex));
+      return { ...contents, newest: { count: store.keyCount, revision, committed } };
+    });
+  } catch (error) {
+    // A start reports an entry that cannot be applied.
+    return isLoaded ? contents : { ...contents, damage: damageShownBy(error) };
+  }
+}
+
+const quietly = ({ disk, clock, random }: RebuildDeps) => ({
+  disk,
+  clock,
+  random,
+  logger: silentLogger,
+  metrics: noMetrics,
+  onFatal: () => {},
+});
+
+/** Opens a database without changing it. The entries that `use` applies stay in memory. */
+export async function withLoadedDatabase<Result>(
+  deps: RebuildDeps,
+  config: RepairConfig,
+  path: string,
+  use: (replay: LogReplay) => Promise<Result>,
+): Promise<Result> {
+  const opened = new CleanupStack();
+  try {
+    const backend = opened.add(await config.openDatabase(quietly(deps), path, { readOnly: true }));
     const replay = opened.add(await LogReplay.open(deps, config, backend), (one) => {
       // A compaction waits for a commit, which never comes.
       backend.abandon();
       return one.close();
     });
-    isLoaded = true;
-    if ((last?.index ?? 0) <= database.appliedIndex) return contents;
-    const { store } = replay;
-    const { entries } = await salvageEntries(quiet, layout.wal, database.appliedIndex);
-    const apply = (part: readonly Entry[]) => {
-      for (const entry of part) replay.apply(entry);
-      return store.currentRevision;
-    };
-    const committedRevision = apply(entries.filter(({ index }) => index <= committedIndex));
-    const hash = store.compactRevision > 0 ? undefined : await hashKeys(store, 0);
-    const committed = {
-      revision: committedRevision,
-      compactRevision: Math.max(0, store.compactRevision),
-      ...(typeof hash === 'object' && { hashOfRecords: hash.hash }),
-    };
-    const revision = apply(entries.filter(({ index }) => index > committedIndex));
-    return { ...contents, newest: { count: store.keyCount, revision, committed } };
-  } catch (error) {
-    // A start reports an entry that cannot be applied.
-    return isLoaded ? contents : { ...contents, damage: damageShownBy(error) };
+    return await use(replay);
   } finally {
     await opened.close();
   }
 }
+
+/** Returns the entries of the log after an index. */
+export const laterEntries = async (deps: RebuildDeps, { wal }: DataDirectoryLayout, index: number) =>
+  (await salvageEntries(quietly(deps), wal, index)).entries;

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SeededRandom } from '@quorate/base';
 import { type Plan, RecoveryFile } from '@quorate/recovery';
 import { copyFile, layoutOf } from '@quorate/storage';
+import { fakeBackup } from '../testing/fake-backup.ts';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
 import type { MemberRecoveryOptions } from './member-recovery.ts';
 import {
@@ -52,7 +53,7 @@ test('a restore creates the directory with new ids and holds its lock, and a fli
   await recovery.close();
   const clusterIdOf = async (one: Machine) => (await examine(one)).own.contents.ids?.clusterId;
   assert.notEqual(await clusterIdOf(machine), await clusterIdOf(await singleMember()));
-  assert.deepEqual(await served(machine), { values, revision: billion + 2 });
+  assert.deepEqual(await served(machine), { values, revision: planOf(findings).revision });
 
   // The log of a restored member lacks the earlier entries, so it cannot heal the page.
   await machine.flip(databasePath, 'value');
@@ -177,7 +178,7 @@ test('a salvage takes later keys from another directory, a snapshot or a backup,
   const cases: MemberRecoveryOptions[] = [
     { combined: [{ path: '/other' }] },
     { combined: [{ path: '/saved.db', isFile: true }] },
-    { backup: { name: 'the backup', write } },
+    { backup: fakeBackup(write), salvages: true },
   ];
   for (const options of cases) {
     const recovery = recoveryOf(machine, options);
@@ -210,9 +211,9 @@ test('the same command finishes an interrupted salvage, or a restore whose snaps
   for (const options of [{ salvages: true }, keepSnapshot(databasePath)]) {
     const machine = await singleMember();
     await interrupt(machine, options);
-    assert.match(await machine.recover(options), /finish the interrupted recovery/);
+    const [, planned] = /finish the interrupted recovery.*jumps to (\d+)/s.exec(await machine.recover(options)) ?? [];
     const { own, earlierCopies, earlierRevision } = await examine(machine);
-    assert.deepEqual([own.contents.database?.revision, earlierCopies.length, earlierRevision], [billion + 2, 1, 2]);
+    assert.deepEqual([own.contents.database?.revision, earlierCopies.length, earlierRevision], [Number(planned), 1, 2]);
   }
 });
 

@@ -18,7 +18,8 @@ import {
 
 const [ownUrl, otherUrl] = ['http://localhost:2380', 'http://localhost:2381'];
 const urlsOf = ({ others }: Findings) => others.map(({ url }) => url);
-const chosenOf = ({ choice }: Findings) => (choice?.kind === 'cluster' ? undefined : choice?.copy) ?? assert.fail();
+const chosenOf = ({ choice }: Findings) =>
+  (choice !== undefined && 'copy' in choice ? choice.copy : undefined) ?? assert.fail();
 
 test('a recovery asks the members that the operator, the flags, the files and an earlier recovery name', async () => {
   const flagged = await examine(new Machine(clusterFlag), { keep: { kind: 'cluster', text: '', url: 'http://a:1' } });
@@ -53,14 +54,12 @@ test('the own URL counts only if a member responds there, and not if a proxy acc
 });
 
 test('each option of a salvage asks for one, and only --replace replaces usable files', async () => {
-  const backup = { name: 'backup', write: async () => {} };
   const cases: [MemberRecoveryOptions, wantsSalvage: boolean, replaces: boolean][] = [
     [{}, false, false],
     [{ salvages: false, combined: [], replaces: false }, false, false],
     [{ replaces: true }, false, true],
     [{ salvages: true }, true, false],
     [{ combined: [{ path: '/other' }] }, true, false],
-    [{ backup }, true, false],
   ];
   for (const [options, ...expected] of cases) {
     const { wantsSalvage, replaces, salvage } = await examine(new Machine(), options);

@@ -10,6 +10,7 @@ import {
 } from '@quorate/base';
 import type { LogReplayDeps, SalvageInput } from '@quorate/recovery';
 import {
+  type BackupMoment,
   type Changed,
   type Choice,
   type Copy,
@@ -17,6 +18,9 @@ import {
   carryOut,
   checkDatabaseVersion,
   checkSpace,
+  clockRevision,
+  compareWithBackup,
+  damageOf,
   driveRepair,
   type Findings,
   findCopy,
@@ -30,6 +34,7 @@ import {
   loadKeys,
   measureFiles,
   namesIn,
+  ownerOf,
   type Plan,
   planRecovery,
   RecoveryFile,
@@ -40,6 +45,7 @@ import {
   readSavedSnapshot,
   removeStagings,
   repairFindingsOf,
+  type SavedState,
   salvage,
   salvageReportPath,
   sizeOf,
@@ -87,6 +93,15 @@ export interface DirectoryPaths {
   readonly walPath?: string | undefined;
 }
 
+/** A continuous backup, with the moment that the operator has chosen, or else with its last moment. */
+export interface ContinuousBackup {
+  readonly name: string;
+  /** Writes the database of the moment. */
+  write(path: string): Promise<BackupMoment>;
+  /** Writes the keys of a revision. Returns false if the timeline lacks that revision. */
+  writeRevision(timeline: string, revision: number, path: string): Promise<boolean>;
+}
+
 /** The options of a `MemberRecovery`. */
 export interface MemberRecoveryOptions {
   /** The data that the operator has chosen. A later run finishes an interrupted one that had the same `text`. */
@@ -94,6 +109,7 @@ export interface MemberRecoveryOptions {
     | ({ readonly text: string } & (
         | { readonly kind: 'cluster'; readonly url: string }
         | { readonly kind: 'snapshot'; readonly path: string }
+        | { readonly kind: 'backup' }
         | ({ readonly kind: 'directory' } & DirectoryPaths)
       ))
     | undefined;
@@ -101,12 +117,16 @@ export interface MemberRecoveryOptions {
   /** The member rejoins even if its files seem usable. */
   readonly replaces?: boolean;
   readonly isDryRun?: boolean;
-  /** The command salvages even if the files seem usable. Each of the next three options implies that. */
+  /** The command salvages even if the files seem usable. `combined` and `outputPath` imply that. */
   readonly salvages?: boolean;
   /** Directories of other members, and saved snapshots, that may have what the damaged files have lost. */
   readonly combined?: readonly (DirectoryPaths & { readonly isFile?: boolean })[];
-  /** A continuous backup. `write` creates a database with its last state. */
-  readonly backup?: { readonly name: string; readonly write: (path: string) => Promise<void> } | undefined;
+  /** The plan compares usable files with this backup, and a salvage reads it. `keep` can choose it. */
+  readonly backup?: ContinuousBackup | undefined;
+  /** The operator has said that the plan needs no backup. */
+  readonly isWithoutBackup?: boolean;
+  /** A backup shows that clients may have seen this revision. */
+  readonly savedRevision?: number | undefined;
   /** The salvage writes this new data directory, and changes no other. */
   readonly outputPath?: string | undefined;
   /** The user that runs the member. It gets the new files, unless the directory belongs to another user than root. */
@@ -123,6 +143,8 @@ export class MemberRecovery {
   private directory: DataDirectory | undefined;
   private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision'> | undefined;
   private salvaged: Findings['salvage'];
+  private saved: SavedState | undefined;
+  private salvagedMoment: BackupMoment | undefined;
   private hasWrongDigest = false;
 
   constructor(deps: MemberRecoveryDeps, config: MemberConfig, options: MemberRecoveryOptions = {}) {
@@ -139,17 +161,27 @@ export class MemberRecovery {
   async examine(): Promise<Findings> {
     const findings = await this.gatherFindings();
     const verdict = planRecovery(findings);
-    if (verdict.kind !== 'refused' || verdict.salvages === undefined) return findings;
+    if (verdict.kind !== 'refused') return findings;
+    if (verdict.readsBackup !== undefined) {
+      this.saved = await this.readBackup(verdict.readsBackup.compares);
+      return { ...findings, saved: this.saved };
+    }
+    if (verdict.salvages === undefined) return findings;
     this.salvaged = await this.salvage(verdict.salvages, findings.choice).catch((error: unknown) => {
       if (hasCode(error, 'salvage/other-history')) return messageOf(error);
       throw error;
     });
-    return { ...findings, salvage: this.salvaged };
+    return { ...findings, salvage: this.salvaged, salvagedMoment: this.salvagedMoment };
   }
 
-  private get wantsSalvage(): boolean {
-    const { salvages = false, combined = [], backup, outputPath } = this.options;
-    return salvages || combined.length > 0 || (backup ?? outputPath) !== undefined;
+  private wantsSalvage(copy: Copy): boolean {
+    const { salvages = false, combined = [], backup, outputPath, keep } = this.options;
+    if (salvages || combined.length > 0 || outputPath !== undefined) return true;
+    if (backup === undefined || keep?.kind === 'backup' || copy.state.kind === 'empty') return false;
+    // Only a salvage can combine the backup with files that no member can start on.
+    const { last, database, mayLackEntries } = copy.contents;
+    const isUsable = damageOf(copy) === undefined && last !== undefined && database !== undefined;
+    return keep?.kind === 'snapshot' || !isUsable || mayLackEntries || ownerOf(copy) === undefined;
   }
 
   private async gatherFindings(): Promise<Findings> {
@@ -188,7 +220,11 @@ export class MemberRecovery {
       learnersMax,
       others,
       replaces: this.options.replaces === true,
-      wantsSalvage: this.wantsSalvage,
+      wantsSalvage: this.wantsSalvage(subject),
+      backupName: this.options.backup?.name,
+      saved: this.saved,
+      salvagedMoment: this.salvagedMoment,
+      isWithoutBackup: this.options.isWithoutBackup === true,
       outputPath,
       salvage: this.salvaged,
     };
@@ -314,10 +350,35 @@ export class MemberRecovery {
     const path = `${staged.root}/backup.db`;
     if (backup !== undefined) {
       await touchDirectory(disk, staged.root);
-      await backup.write(path);
+      this.salvagedMoment = await backup.write(path);
       inputs.push({ kind: 'backup', path, name: backup.name });
     }
     return salvage(deps, repairConfigOf(config), inputs, staged).finally(() => disk.removeAll(path));
+  }
+
+  private async readBackup(compared: Copy | undefined): Promise<SavedState> {
+    const { deps } = this;
+    const { backup } = this.options;
+    assert(backup !== undefined, 'only a recovery with a backup reads it');
+    const layout = await this.makeStaging();
+    await touchDirectory(deps.disk, layout.snap, 'member');
+    const path = layout.database;
+    const moment = await backup.write(path);
+    // An interrupted recovery continues with this file, also after a loss of power.
+    for (const directory of [layout.snap, layout.member, layout.root, parentOf(deps.disk, layout.root)])
+      await deps.disk.syncDirectory(directory);
+    const sizes = { databaseBytes: await sizeOf(deps.disk, path), logBytes: 0 };
+    const copy: Copy = { layout, state: { kind: 'complete' }, contents: await readSavedSnapshot(deps, path), sizes };
+    if (compared === undefined) return { moment, copy };
+    const earlier = `${layout.root}/earlier.db`;
+    const writeRevision = async (revision: number) =>
+      (await backup.writeRevision(moment.timeline, revision, earlier)) ? earlier : undefined;
+    const comparison = await compareWithBackup(deps, repairConfigOf(this.config), compared, {
+      moment,
+      path,
+      writeRevision,
+    }).finally(() => deps.disk.removeAll(earlier));
+    return { moment, copy, comparison };
   }
 
   /** Returns the files as they are after a healing, if that would succeed. */
@@ -325,7 +386,8 @@ export class MemberRecovery {
     const { deps, config, layout } = this;
     const { state, contents } = own;
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
-    if (!mayHeal || this.wantsSalvage || contents.damage === undefined) return own;
+    if (!mayHeal || this.wantsSalvage(own) || this.options.keep?.kind === 'backup' || contents.damage === undefined)
+      return own;
     const found = repairFindingsOf(own);
     // Other members have a copy, which comes before a deduction.
     const mayHaveBits = contents.damage.place === 'database' && !found.hasOtherMembers;
@@ -398,7 +460,9 @@ export class MemberRecovery {
       choice = { ...keep, ...(isRepeated ? { copy: own } : await this.readSnapshot(keep.path)) };
     else choice = keep;
     const copies = await listCopies(deps.disk, layout);
-    const earlierRevision = await readEarlierRevision(deps, layout);
+    // Nothing records where a snapshot file was restored before, so only the clock leads above those revisions.
+    const seen = options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs()) : 0);
+    const earlierRevision = Math.max(await readEarlierRevision(deps, layout), seen);
     return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
   }
 

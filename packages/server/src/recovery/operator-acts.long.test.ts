@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { concatBytes, SeededRandom } from '@quorate/base';
+import { clockRevision } from '@quorate/recovery';
 import { RequestField } from '../replica/proposals.ts';
 import { put } from '../testing/local-cluster.ts';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
@@ -185,9 +186,12 @@ test('a second restore of a backup repeats no revision if only the separate log 
   const machine = new Machine('--wal-dir=/log');
   await machine.run((client) => client.put([['key', 'value']]));
   await machine.write('/backup.db', await savedSnapshot(machine));
-  for (const billions of [1, 2]) {
+  let least = clockRevision(Date.now());
+  for (let round = 0; round < 2; round++) {
     await machine.recover({ keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } });
-    assert.equal(Math.floor((await machine.read()).revision / billion), billions);
+    const { revision } = await machine.read();
+    assert.ok(revision >= least + billion, `revision ${revision} is not far above ${least}`);
+    least = revision;
     await machine.disk.removeAll('/data');
   }
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { CodedError, utf8ToBytes } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
+import { fakeBackup } from '../testing/fake-backup.ts';
 import { copyTree, databasePath, Machine } from '../testing/machine.ts';
 
 const valueAt = (round: number, key: number): string => `<${round}/${key}>`.padEnd(400, '.');
@@ -250,7 +251,7 @@ test('a backup fills the holes, and adds its later revisions', async () => {
   await later.run((client) => client.put([['later', 'write']]));
   await machine.zero(databasePath, '<cold>');
   const write = async (path: string) => machine.write(path, await later.disk.readFile(databasePath));
-  await machine.recover({ backup: { name: 'the backup', write } });
+  await machine.recover({ backup: fakeBackup(write) });
   const { values, hasAuth } = await machine.read();
   assert.deepEqual([values.cold?.length, values.later, hasAuth], [5000, 'write', false]);
 });
@@ -260,7 +261,7 @@ test('a backup from before authentication does not switch it off, and the later 
   const older = await machine.disk.readFile(databasePath);
   await machine.run((client) => client.put([['k1', 'later']]).then(client.enableAuth));
   await machine.disk.remove(databasePath);
-  await machine.recover({ backup: { name: 'the backup', write: (path) => machine.write(path, older) } });
+  await machine.recover({ backup: fakeBackup((path) => machine.write(path, older)) });
   assert.deepEqual([(await machine.read()).hasAuth, await machine.doubtfulKeys()], [true, { k1: 'lost-write' }]);
 });
 

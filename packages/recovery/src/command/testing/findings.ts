@@ -57,7 +57,15 @@ export const damaged = copy({
 
 export function findingsOf(own: Copy, others: readonly OtherMember[]): Findings {
   const ownUrls = [urlOf(1)];
-  const flags = { name: 'm1', ownUrls, advertisedUrls: ownUrls, names: new Map(), learnersMax: 1, replaces: false };
+  const flags = {
+    name: 'm1',
+    ownUrls,
+    advertisedUrls: ownUrls,
+    names: new Map(),
+    learnersMax: 1,
+    replaces: false,
+    isWithoutBackup: true,
+  };
   return { ...flags, own, others, compared: [], earlierCopies: [], earlierRevision: 0, choice: undefined };
 }
 
