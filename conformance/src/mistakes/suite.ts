@@ -1,8 +1,11 @@
 import { SeededRandom } from '@quorate/base';
-import { type ServerKind, serverProgram } from '@quorate/harness';
+import { type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
+import { runScenarios } from '../autopilot/run-scenarios.ts';
+import { BackupSite } from '../backup/backup-site.ts';
 import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { activities } from './activities.ts';
+import { backupIncidents } from './backup-incidents.ts';
 import { type Cell, Matrix } from './matrix.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
 import { withCluster } from './support.ts';
@@ -16,6 +19,8 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
   for (const { name, kinds, run } of scenarios) {
     if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
   }
+  const newSite = () => new BackupSite(scratchDir('mistakes'));
+  await runScenarios(backupIncidents, { options, report, newSite, concurrency: 2 });
   if (!isInstalled('etcd37')) return;
   const cells = allCells().filter((cell) => nameOf(cell).includes(filter) && (!quick || isQuick(cell)));
   const random = new SeededRandom(options.seed);
