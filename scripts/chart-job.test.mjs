@@ -10,6 +10,7 @@ import { chooseMember } from '../deploy/helm/quorate/job/choose-member.mjs';
 import { checkDomain } from '../deploy/helm/quorate/job/domain.mjs';
 import { failedPods } from '../deploy/helm/quorate/job/members.mjs';
 import { checkNoRecovery, recover } from '../deploy/helm/quorate/job/recovery.mjs';
+import { founder } from '../deploy/helm/quorate/job/recovery-steps.mjs';
 import { PermanentError, retry } from '../deploy/helm/quorate/job/retry.mjs';
 import { databaseServer, receiveSnapshot } from '../deploy/helm/quorate/job/send-database.mjs';
 
@@ -231,6 +232,35 @@ test('only a pod with the secret receives the database, as a snapshot with its d
   await receive('secret');
   const digest = createHash('sha256').update(database).digest();
   assert.deepEqual(readFileSync(join(folder, 'copy')), Buffer.concat([database, digest]));
+});
+
+test('a recovery from a member gets the backup of the release, from its volume or from S3', () => {
+  const podOf = (labels, names, more = {}) => ({
+    metadata: { labels },
+    spec: {
+      ...more,
+      volumes: names.map((name) => ({ name })),
+      containers: [{ env: [{ name: labels.app }], volumeMounts: names.map((name) => ({ name })) }],
+    },
+  });
+  const found = (location, volumes) => {
+    const reader = podOf({ app: 'reader', cloud: 'yes' }, volumes, { serviceAccountName: 's3' });
+    const backup = location === undefined ? undefined : { location, isEncrypted: volumes.includes('identity') };
+    const options = { request: requestAt(9, 'members'), backup, reader };
+    const { pod, command } = founder(podOf({ app: 'member' }, ['data']), options, 'host');
+    const { serviceAccountName, containers } = pod.spec;
+    const names = [...containers[0].env, ...containers[0].volumeMounts, ...pod.spec.volumes].map(({ name }) => name);
+    return [command.join(' '), Object.values(pod.metadata.labels), serviceAccountName, names].join(' | ');
+  };
+  assert.match(found(undefined, []), /^quorate recover .* --without-backup \| member \| {2}\| member,data,data$/);
+  assert.match(
+    found('/backup', ['backup']),
+    /mjs use 2380 host quorate recover .* \| member \| {2}\| member,data,data$/,
+  );
+  assert.match(
+    found('s3://b', ['tls', 'identity']),
+    /identity --backup=s3:..b \| member,yes \| s3 \| member,reader,data,identity,data,identity$/,
+  );
 });
 
 test('an upgrade deletes all outdated pods of a failed install, but none that may be part of a majority', () => {

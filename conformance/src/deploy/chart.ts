@@ -101,6 +101,7 @@ const refusals: [object, RegExp][] = [
   [{ podLabels: { app: 'other' } }, /cannot have the label app/],
   [{ recovery: { from: 'members' } }, /needs the present time/],
   [{ recovery: { requestedAt, from: 'backup' } }, /needs recovery.moment/],
+  [{ recovery: { requestedAt, from: 'backup', moment: 2, withoutBackup: true } }, /contradicts/],
   [{ recovery: { requestedAt, from: 'backup', moment: '10m ago' } }, /moment.*pattern/],
 ];
 

@@ -74,7 +74,7 @@ export async function checkBackups(namespace: Namespace): Promise<void> {
   });
   await step('one upgrade continues from the chosen member', async () => {
     await namespace.loseVolumes('quorate-0', 'quorate-2');
-    await recover({ from: 'quorate-1' });
+    await recover({ from: 'quorate-1', identitySecretName: 'identity' });
     assert.equal(await etcdctl('get', 'key'), 'key\nwanted\n');
   });
 }

@@ -127,10 +127,13 @@ recovery:
   requestedAt: ""
   # `members` continues with the newest member, the name of a pod with that member, and `backup` restores the backup.
   from: ""
-  # The next values apply only to `backup`. The moment is a revision, or a time such as "2026-12-26T14:03:19Z".
+  # With `backup.enabled`, the job compares the member with the backup, and keeps the newer writes. This turns that off.
+  withoutBackup: false
+  # It applies only to `from: backup`, and is a revision, or a time such as "2026-12-26T14:03:19Z".
   moment: ""
-  # It is needed only if timelines overlap.
+  # These two are needed only if the job asks for --timeline or --users-from.
   timeline: ""
+  usersFrom: ""
   # A secret whose key `identity` has the secret keys of an encrypted backup.
   identitySecretName: ""
 

@@ -1,7 +1,15 @@
 // Identifies and refuses a request for a recovery.
 import { PermanentError } from './retry.mjs';
 
-/** @typedef {{ requestedAt: string, from: string, moment?: string, timeline?: string }} Request */
+/**
+ * @typedef {object} Request
+ * @property {string} requestedAt
+ * @property {string} from
+ * @property {string} [moment]
+ * @property {string} [timeline]
+ * @property {string} [usersFrom]
+ * @property {boolean} [withoutBackup]
+ */
 
 export const renew = 'Remove the values in `recovery`, or set recovery.requestedAt to the present time to try again.';
 

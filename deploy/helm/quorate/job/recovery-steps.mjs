@@ -56,11 +56,64 @@ async function forEachMember(replicas, call) {
   return Promise.all(calls);
 }
 
+const hasBackupVolume = (reader) => reader.spec.volumes.some((one) => one.name === 'backup');
+
+/** Gives the pod of a member the secret keys of the backup, and for S3 also the credentials. */
+function withAccess({ metadata, spec }, reader) {
+  const [[member], [own]] = [spec.containers, reader.spec.containers];
+  const identity = (list) => list.filter((one) => one.name === 'identity');
+  const container = { ...member, volumeMounts: [...member.volumeMounts, ...identity(own.volumeMounts)] };
+  const withKeys = { ...spec, containers: [container], volumes: [...spec.volumes, ...identity(reader.spec.volumes)] };
+  if (hasBackupVolume(reader)) return { metadata, spec: withKeys };
+  const merged = (key) => ({ ...metadata[key], ...reader.metadata[key] });
+  const envFrom = [...(member.envFrom ?? []), ...(own.envFrom ?? [])];
+  return {
+    metadata: { ...metadata, labels: { ...merged('labels'), ...metadata.labels }, annotations: merged('annotations') },
+    spec: {
+      ...withKeys,
+      serviceAccountName: reader.spec.serviceAccountName || spec.serviceAccountName,
+      containers: [{ ...container, env: [...member.env, ...(own.env ?? [])], envFrom }],
+    },
+  };
+}
+
+/**
+ * @typedef {object} Options
+ * @property {import('./recovery-request.mjs').Request} request
+ * @property {{ location: string, isEncrypted: boolean }} [backup] is missing if the recovery uses no backup
+ * @property {any} [reader] the pod that can read the backup
+ */
+
+/**
+ * Returns the pod and the command that make a member the only one of a new cluster.
+ * @param {any} pod
+ * @param {Options} options
+ * @param {string} readerAddress
+ */
+export function founder(pod, options, readerAddress) {
+  const { request, backup, reader } = options;
+  const through = (role) => [...transfer, role, `${transferPort}`, readerAddress];
+  if (request.from === 'backup') return { pod, command: [...through('receive'), ...recover, '--yes'] };
+  const command = [...recover, '--yes', '--keep=$(ETCD_DATA_DIR)'];
+  if (backup === undefined) return { pod, command: [...command, '--without-backup'] };
+  if (request.timeline) command.push(`--timeline=${request.timeline}`);
+  if (request.usersFrom) command.push(`--users-from=${request.usersFrom}`);
+  if (backup.isEncrypted) command.push('--identity-file=/identity/identity');
+  return {
+    pod: withAccess(pod, reader),
+    command: hasBackupVolume(reader) ? [...through('use'), ...command] : [...command, `--backup=${backup.location}`],
+  };
+}
+
+const flagsText =
+  'In Helm, the flags for the backup are the values recovery.timeline, recovery.usersFrom, recovery.identitySecretName and recovery.withoutBackup=true. To restore the backup, set recovery.from=backup.';
+
 /**
  * @param {string} name
- * @param {{ reader?: any }} options `reader` is the pod that can read the backup
+ * @param {Options} options
  */
-export function recoverySteps(name, { reader }) {
+export function recoverySteps(name, options) {
+  const { request, reader } = options;
   const workers = new Workers(name);
   let readerAddress = '';
   return {
@@ -80,30 +133,38 @@ export function recoverySteps(name, { reader }) {
     },
 
     async readBackup() {
+      const restores = request.from === 'backup';
+      if (reader === undefined || !(restores || hasBackupVolume(reader))) return;
       // Only one node can mount the volume of the backup.
       const [writer] = await retryCall(() => listPods(`app=${name}-continuous-backup`));
-      const nodeName = reader.spec.volumes.some((one) => one.name === 'backup') ? writer?.spec.nodeName : undefined;
+      const nodeName = hasBackupVolume(reader) ? writer?.spec.nodeName : undefined;
       const pod = { ...reader, spec: { ...reader.spec, nodeName, hostname: `${name}-backup` } };
       const probe = { tcpSocket: { port: transferPort } };
-      readerAddress = await workers.serve('read', pod, [...transfer, 'send', `${transferPort}`], probe);
+      readerAddress = await workers.serve(
+        'read',
+        pod,
+        [...transfer, restores ? 'send' : 'share', `${transferPort}`],
+        probe,
+      );
     },
 
     /** @returns {Promise<import('./choose-member.mjs').Volume[]>} */
     examine: (replicas) =>
       forEachMember(replicas, async (ordinal) => {
-        const { message } = await workers.run('examine', await memberPod(name, ordinal), [...recover, '--dry-run']);
+        const { message } = await workers.run('examine', await memberPod(name, ordinal), [
+          ...recover,
+          '--dry-run',
+          '--without-backup',
+        ]);
         if (!message?.startsWith('{')) throw new PermanentError(`The volume of ${name}-${ordinal} cannot be read.`);
         return { ...JSON.parse(message), pod: `${name}-${ordinal}` };
       }),
 
     /** Makes a member the only one of a new cluster. Returns false if that has failed before any change. */
     async found(ordinal) {
-      const pod = await memberPod(name, ordinal);
-      const command =
-        reader === undefined
-          ? [...recover, '--yes', '--keep=$(ETCD_DATA_DIR)']
-          : [...transfer, 'receive', `${transferPort}`, readerAddress, ...recover, '--yes'];
+      const { pod, command } = founder(await memberPod(name, ordinal), options, readerAddress);
       const { exitCode, message = '' } = await workers.run('found', pod, command);
+      if (exitCode === 1 && reader !== undefined) console.log(flagsText);
       // A container that was killed may have lost its message.
       if (exitCode === 0 || (exitCode === 1 && !message.includes('"hasBegun":true'))) return exitCode === 0;
       throw new PermanentError(`\`quorate recover\` has failed on the volume of ${name}-${ordinal}.`);

@@ -155,7 +155,7 @@ export async function recover(deps, options) {
   await deps.removeWorkers();
   try {
     // A wrong request must not stop a cluster that serves.
-    if (request.from === 'backup' && ['examining', 'founding'].includes(last.phase)) await deps.readBackup();
+    if (['examining', 'founding'].includes(last.phase)) await deps.readBackup();
     if (last.phase === 'examining') {
       if (request.from === 'members' && (await deps.hasMajority(replicas)))
         throw new PermanentError('The cluster has a majority, so it replaces lost members by itself.');

@@ -87,6 +87,8 @@
     {{- fail "A recovery needs the present time: add --set recovery.requestedAt=$(date -u +%FT%TZ)." }}
   {{- else if and .requestedAt (not (regexMatch (printf "^(members|backup|%s-[0-8])$" $name) (.from | default ""))) }}
     {{- fail (printf "Set recovery.from to members, to backup, or to the name of a pod, such as %s-0." $name) }}
+  {{- else if and (eq (toString .from) "backup") .withoutBackup }}
+    {{- fail "recovery.from=backup contradicts recovery.withoutBackup." }}
   {{- else if and (eq (toString .from) "backup") (not .moment) }}
     {{- fail "recovery.from=backup needs recovery.moment, a time or a revision. The latest moment may be that of a cluster that has lost its data." }}
   {{- end }}

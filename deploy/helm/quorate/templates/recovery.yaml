@@ -8,6 +8,11 @@
 {{- $_ := set $request "moment" (toJson .moment | trimAll "\"") }}
 {{- $_ := set $request "timeline" (.timeline | default "") }}
 {{- end }}
+{{- range $key, $value := pick . "timeline" "usersFrom" "withoutBackup" }}
+{{- if $value }}
+{{- $_ := set $request $key $value }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- toJson $request }}
@@ -83,7 +88,7 @@ metadata:
 data:
   requests: {{ append $attempted .requestedAt | uniq | toJson | quote }}
 {{- $options := dict "request" (include "quorate.recoveryRequest" $ | fromJson) "attempted" $attempted }}
-{{- if eq (toString .from) "backup" }}
+{{- if or (eq (toString .from) "backup") (and $.Values.backup.enabled (not .withoutBackup)) }}
 {{- $_ := set $options "backup" (dict "location" ($.Values.backup.to | default "/backup") "isEncrypted" (not (empty .identitySecretName))) }}
 {{- $_ := set $options "reader" (include "quorate.backupReader" $ | fromYaml) }}
 {{- end }}
