@@ -1,5 +1,5 @@
 export { type Changed, canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
-export { compareWithBackup } from './command/compare-backup.ts';
+export { compareWithBackup, hasNewerUsers } from './command/compare-backup.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export {
   type BackupMoment,

@@ -104,6 +104,12 @@ async function readEarlier(deps: CompareDeps, config: RepairConfig, backup: Comp
   return path === undefined ? digest : read(path);
 }
 
+/** Tells whether a database has later users and roles than another database of the same history. */
+export async function hasNewerUsers(deps: CompareDeps, config: RepairConfig, path: string, other: string) {
+  const read = (one: string) => withLoadedDatabase(deps, config, one, async ({ store }) => usersOf(store));
+  return (await read(path)) > (await read(other));
+}
+
 const authRevisionKey = latin1ToBytes('authRevision');
 
 /** Only `auth enable` leaves the auth revision unchanged. */

@@ -136,8 +136,8 @@ export interface Findings {
   readonly backupName?: string | undefined;
   /** The moment of that backup that a verdict has asked for. */
   readonly saved?: SavedState | undefined;
-  /** The moment of that backup that the salvage has read. */
-  readonly salvagedMoment?: BackupMoment | undefined;
+  /** The moment of that backup that the salvage has read, compared with the result. */
+  readonly salvagedMoment?: (BackupMoment & { readonly hasNewerUsers: boolean }) | undefined;
   /** The operator has said that the plan needs no backup. */
   readonly isWithoutBackup?: boolean;
   /** It has one of the own URLs only if a member responds there. */

@@ -237,10 +237,11 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
   const plan = planSalvage(findings, copy, highestRevision(findings));
   if ('kind' in plan) return plan;
   const { salvage, salvagedMoment: moment } = findings;
-  const reached = moment !== undefined && typeof salvage === 'object' ? salvage.facts.revision : 0;
-  if (outputPath === undefined && moment !== undefined && reached < moment.revision) {
-    const doubt = `The salvage ends at revision ${reached}, and cannot use the later writes of the backup, which ends at revision ${moment.revision}.`;
-    return askForSource(findings, copy, moment, doubt);
+  if (outputPath === undefined && moment !== undefined && typeof salvage === 'object') {
+    const { revision } = salvage.facts;
+    const unused = revision < moment.revision ? `writes after revision ${revision}` : 'newer users and roles';
+    if (revision < moment.revision || moment.hasNewerUsers)
+      return askForSource(findings, copy, moment, `The salvage cannot use the backup's ${unused}.`);
   }
   const losses = [...plan.losses, ...secondClusterText(findings)];
   if (outputPath === undefined) return asOnlyMember(findings, copy, { ...plan, losses });

@@ -192,7 +192,7 @@ test('a salvage stops if it cannot use the last writes of the backup', async () 
   );
   assert.match(
     await verdictOf(machine, { backup, salvages: true }),
-    /^The salvage ends at revision 2.*--salvage --without-backup$/s,
+    /^The salvage cannot use the backup's writes after revision 2.*--salvage --without-backup$/s,
   );
 });
 
@@ -202,4 +202,12 @@ test('a backup asks for a salvage only beside damaged files', async () => {
   assert.equal((await examine(machine, options)).wantsSalvage, false);
   await machine.disk.removeAll('/data/member/wal');
   assert.equal((await examine(machine, options)).wantsSalvage, true);
+});
+
+test('a salvage stops if it would bring back older users than the backup has', async () => {
+  for (const story of [enableAuth, inTurn(enableAuth, puts('later'))]) {
+    const machine = await withoutMajority();
+    const backup = await backupOf(machine, await after(story));
+    assert.match(await verdictOf(machine, { backup, salvages: true }), /^The salvage cannot use the backup's newer users/);
+  }
 });

@@ -27,6 +27,7 @@ import {
   findFormerFiles,
   findPlacedSnapshot,
   hasLog,
+  hasNewerUsers,
   healDirectory,
   inspectDirectory,
   isNoSpace,
@@ -144,7 +145,7 @@ export class MemberRecovery {
   private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision'> | undefined;
   private salvaged: Findings['salvage'];
   private saved: SavedState | undefined;
-  private salvagedMoment: BackupMoment | undefined;
+  private salvagedMoment: Findings['salvagedMoment'];
   private hasWrongDigest = false;
 
   constructor(deps: MemberRecoveryDeps, config: MemberConfig, options: MemberRecoveryOptions = {}) {
@@ -347,13 +348,18 @@ export class MemberRecovery {
       inputs.push(other === undefined ? { kind: 'snapshot', path } : { kind: 'directory', layout: other });
     }
     const staged = await this.makeStaging();
+    const repair = repairConfigOf(config);
+    if (backup === undefined) return salvage(deps, repair, inputs, staged);
     const path = `${staged.root}/backup.db`;
-    if (backup !== undefined) {
+    try {
       await touchDirectory(disk, staged.root);
-      this.salvagedMoment = await backup.write(path);
-      inputs.push({ kind: 'backup', path, name: backup.name });
+      const moment = await backup.write(path);
+      const result = await salvage(deps, repair, [...inputs, { kind: 'backup', path, name: backup.name }], staged);
+      this.salvagedMoment = { ...moment, hasNewerUsers: await hasNewerUsers(deps, repair, path, staged.database) };
+      return result;
+    } finally {
+      await disk.removeAll(path);
     }
-    return salvage(deps, repairConfigOf(config), inputs, staged).finally(() => disk.removeAll(path));
   }
 
   private async readBackup(compared: Copy | undefined): Promise<SavedState> {
