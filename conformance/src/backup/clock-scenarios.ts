@@ -56,10 +56,10 @@ async function chooseLastTimeline(site: BackupSite): Promise<void> {
   const job = await site.startJob(machine);
   const successor = await nextTimeline(job, timeline);
   await job.stop();
-  assert.deepEqual(await target.export(), { key: 'new' });
+  assert.deepEqual(await target.exportLastChoice(), { key: 'new' });
   const restarted = await site.startJob(machine);
   assert.equal((await save(restarted, machine, 'newer')).timeline, successor);
-  assert.deepEqual(await target.export(), { key: 'newer' });
+  assert.deepEqual(await target.exportLastChoice(), { key: 'newer' });
 }
 
 /**

@@ -64,7 +64,7 @@ async function rollBackBehindProxy(site: BackupSite): Promise<void> {
   swap();
   await startAll([machine]);
   await save('after');
-  assert.deepEqual(await site.target.export(), { key: 'after', later: '1', new: '1' });
+  assert.deepEqual(await site.target.exportLastChoice(), { key: 'after', later: '1', new: '1' });
 }
 
 async function refuseNamespace(site: BackupSite): Promise<void> {

@@ -43,7 +43,7 @@ async function expectChoice({ target, directory }: BackupSite, when: string): Pr
   const dataDir = join(directory, 'restored');
   for (const args of [['export'], ['restore', `--data-dir=${dataDir}`]]) {
     const { exit, stdout, stderr } = await target.tryRun(...args);
-    const isRefused = exit !== 0 && stderr.includes('choose one with --timeline');
+    const isRefused = exit !== 0 && stderr.match(/^ {2}quorate backup .* --timeline=\S+$/gm)?.length === 2;
     assert.ok(isRefused, `${when}, ${args[0]} exits with ${exit} and does not ask for a timeline: ${stdout}${stderr}`);
   }
   assert.ok(!existsSync(join(dataDir, 'member')));

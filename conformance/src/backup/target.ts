@@ -46,6 +46,13 @@ export class Target {
     return parseExport(await this.run('export', ...args));
   }
 
+  /** Runs an export that must stop, and then its last choice, which is the newest timeline. */
+  async exportLastChoice(...args: readonly string[]): Promise<Record<string, string>> {
+    const { exit, stderr } = await this.tryRun('export', ...args);
+    assert.ok(exit === 1 && stderr.includes('Choose what to restore'), `backup export does not stop: ${stderr}`);
+    return this.export(...args, stderr.trimEnd().split(' ').at(-1) ?? '');
+  }
+
   async periods(): Promise<Period[]> {
     return JSON.parse(await this.run('list', '--write-out=json')).periods;
   }

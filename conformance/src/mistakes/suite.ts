@@ -4,11 +4,13 @@ import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { activities } from './activities.ts';
 import { type Cell, Matrix } from './matrix.ts';
+import { runRestoreIncidents } from './restore-incidents.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
 import { withCluster } from './support.ts';
 
 /** Makes the mistakes of operators with real processes. No acknowledged write may be lost. */
 export async function runMistakesSuite(options: Options, report: Report): Promise<void> {
+  await runRestoreIncidents(options, report);
   const { serverUnderTest: kind, filter, quick } = options;
   const isInstalled = (other: ServerKind): boolean => !report.lacks(`mistakes with ${other}`, serverProgram(other));
   const others = [kind, ...(quick ? [] : mixedKindsOf(options).filter(isInstalled))];

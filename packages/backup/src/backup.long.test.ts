@@ -301,7 +301,7 @@ test('a stop saves a change of users, and a restore tells if it must do with ear
   assert.deepEqual(await setup.keysAt(), ['a=1']);
   flipBit(setup, second);
   assert.deepEqual(await setup.keysAt(), ['a=1']);
-  assert.match(setup.warnings.at(-1) ?? '', /other users or roles/);
+  assert.match((await setup.usersAt()).doubt ?? '', /users and roles of this moment are unknown/);
 });
 
 test('verify compares the hash of a cluster that has compacted since the snapshot', async (t) => {

@@ -1,7 +1,7 @@
 /** The parts from which the command `quorate backup` is built. */
 
-export { bumpStep } from './catalog/histories.ts';
-export { loadUsersSpans, type UsersGap, usersGapsOf } from './catalog/saved-users.ts';
+export { bumpStep, Histories } from './catalog/histories.ts';
+export { loadUsersSpans, type UsersGap, usersChangesOf, usersGapsOf } from './catalog/saved-users.ts';
 export * from './core.ts';
 export { baseNameOf, clusterIdOf } from './format/names.ts';
 export { createDecoding, generateKey } from './node/coding.ts';

@@ -23,7 +23,7 @@ test('a backup of etcd 3.4 in version 1 of the format stays readable', async (t)
 });
 
 // The release 4616e076 has written these files. The user `leaver` was deleted just before revision 2.
-test('a backup without records of its users stays readable, and a restore warns of its users', async (t) => {
+test('a backup without records of its users stays readable, and its users count as unknown', async (t) => {
   const setup = setupWith(t, 'without-spans.json');
   assert.deepEqual(await setup.keysAt({ revision: 2 }), ['secret=written-after-the-deletion']);
   assert.deepEqual(
@@ -36,7 +36,7 @@ test('a backup without records of its users stays readable, and a restore warns 
   const { names, doubt = '', alternatives = [] } = await setup.usersAt({ revision: 2 });
   assert.deepEqual(names, ['leaver', 'root']);
   assert.match(doubt, /the backup has no record of their changes/);
-  const usersFrom = /^--users-from=(\S+)/.exec(alternatives.join())?.[1];
+  const usersFrom = alternatives[0]?.change.usersFrom;
   assert.deepEqual((await setup.usersAt({ revision: 2, usersFrom })).names, ['root']);
   assert.deepEqual(
     (await setup.usersGaps()).map(({ firstRevision, lastRevision }) => [firstRevision, lastRevision]),

@@ -55,8 +55,7 @@ test('a cluster with the same id and another history never continues a timeline'
       keys.map((key) => `${key}=2`),
     );
     assert.deepEqual(await setup.keysAt({ revision: 3, timeline: backup.status.timeline }), ['a=1', 'b=1']);
-    if (keys.length < 3)
-      await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), /choose one with --timeline/);
+    if (keys.length < 3) await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), { code: 'backup/choice' });
   }
 });
 
@@ -153,7 +152,7 @@ test('of two jobs that continue one timeline from copies of a cluster, one begin
   await putEach(second, other, 'y');
   await putEach(first, one, 'c');
   await Promise.all([one.stop(), other.stop()]);
-  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
+  await assert.rejects(setup.keysAt(), { code: 'backup/choice' });
   assert.deepEqual(await setup.keysAt({ timeline: one.status.timeline }), ['a=1', 'b=1', 'c=1']);
   assert.deepEqual(await setup.keysAt({ timeline: other.status.timeline }), ['a=1', 'x=1', 'y=1']);
 });
@@ -184,7 +183,7 @@ test('a job follows the timeline that a stopped job has begun at the same time f
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '1');
   const [one, other] = await Promise.all([setup.start(client), setup.start(client)]);
-  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
+  await assert.rejects(setup.keysAt(), { code: 'backup/choice' });
   await other.stop();
   await putEach(client, one, 'b');
   await until('one latest timeline', () => setup.keysAt().then(Boolean, () => false));

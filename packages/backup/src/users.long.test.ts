@@ -97,7 +97,7 @@ test('a restore does not take the users of another job, which may have saved a c
   assert.match(doubt ?? '', /they have changed/);
 });
 
-test('a restore warns of users that no snapshot has, and list shows them while they are the latest', async (t) => {
+test('users that no snapshot has are unknown, and list shows them while they are the latest', async (t) => {
   const { setup, client } = await start(t);
   const backup = await startThrottled(setup, client);
   await put(client, backup);

@@ -68,11 +68,18 @@ export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-lo
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
 export type { Permissions, RepairFindings, RepairPlan } from './plan/plan-repair.ts';
-export { clockRevision } from './plan/revision-jump.ts';
+export { clockRevision, revisionGap } from './plan/revision-jump.ts';
 export { readEarlierRevision } from './plan/try-salvage.ts';
 export { driveRepair } from './repair/drive-repair.ts';
 export type { RepairConfig } from './repair-config.ts';
-export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
+export {
+  type NewMember,
+  type NewMemberDeps,
+  readLastRevision,
+  startLog,
+  writeMembership,
+} from './restore/new-member.ts';
+export { applyOwnLog, findOwnLog, type OwnLog } from './restore/own-log.ts';
 export { raiseRevision } from './restore/raise-revision.ts';
 export {
   type CreateOptions,

@@ -42,6 +42,8 @@ export {
   type MemberRecoveryOptions,
 } from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
+/** @internal */
+export { applyLogToCopy } from './start/apply-log-to-copy.ts';
 export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 /** @internal */

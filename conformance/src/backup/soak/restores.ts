@@ -21,7 +21,7 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
     bumped: 0,
     leases: 0,
     unknownTtls: 0,
-    warned: 0,
+    stopped: 0,
     wrongUsers: 0,
     laterUsers: 0,
   };
@@ -34,7 +34,11 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
     const what = `restore ${moment.join(' ')} into ${machine.name}`;
     machine.removeData();
     const args = ['restore', ...moment, ...restoreFlags(machine, [machine]), ...flags, '--write-out=json'];
-    const { exit, stdout, stderr } = await soak.deps.store.target.tryRun(...args);
+    const { target } = soak.deps.store;
+    const first = await target.tryRun(...args, '--users-from=moment');
+    const hasStopped = first.stderr.includes('the users and roles of this moment are unknown');
+    const choice = /--users-from=\S+/.exec(first.stderr)?.[0] ?? '';
+    const { exit, stdout, stderr } = hasStopped ? await target.tryRun(...args, choice) : first;
     if (exit !== 0) {
       assert.ok(mayFail && exit === 1, `${what} ends with ${exit}: ${stderr}`);
       assert.ok(!existsSync(`${machine.dataDir}/member`), `${what} fails and leaves a member`);
@@ -57,9 +61,8 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
     const ttls = await startAndCompare(soak, machine, { expected, revision: revision + bump, isBumped, what });
     const hasUsers = await history?.users.isRestored(machine, revision);
     await machine.kill();
-    const hasWarned = stderr.includes('may not have the users and roles');
-    assert.ok(hasUsers || hasWarned, `${what} has other users or passwords, and does not warn: ${stdout}${stderr}`);
-    counts.warned += Number(hasWarned);
+    assert.ok(hasUsers || hasStopped, `${what} has other users or passwords, and does not stop: ${stdout}${stderr}`);
+    counts.stopped += Number(hasStopped);
     counts.wrongUsers += Number(!hasUsers);
     counts.laterUsers += Number(printed.usersFrom !== printed.snapshot);
     counts.exact++;
@@ -73,10 +76,10 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
   // The second machine works while the first machine waits for a disk or an election.
   const machines = [await addSingle(soak.deps.site), await addSingle(soak.deps.site)];
   await Promise.all(machines.map(work)).finally(() => queue.splice(0));
-  const { attempts, exact, bumped, leases, unknownTtls, warned, wrongUsers, laterUsers } = counts;
-  // A restore that always warns would pass the check of its users.
-  assert.ok(warned < exact, `all ${exact} restores warn of their users`);
-  const users = `${laterUsers} with the users of another snapshot; ${warned} warn of their users, which differ in ${wrongUsers}`;
+  const { attempts, exact, bumped, leases, unknownTtls, stopped, wrongUsers, laterUsers } = counts;
+  // A restore that always stops would pass the check of its users.
+  assert.ok(stopped < exact, `all ${exact} restores stop for their users`);
+  const users = `${laterUsers} with the users of another snapshot; ${stopped} stop for their users, which differ in ${wrongUsers}`;
   const details = `${bumped} bumped; ${leases} leases, ${unknownTtls} with the default TTL; ${users}`;
   return `${exact} restores are exact (${details}); ${attempts - exact} name a nearest revision that restores`;
 }

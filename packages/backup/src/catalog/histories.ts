@@ -19,6 +19,10 @@ export class Histories {
     this.restores = restores;
   }
 
+  get latest(): readonly Timeline[] {
+    return this.succession.latest;
+  }
+
   /** Returns the timelines with later states of this timeline's cluster, the oldest first. */
   after(earlier: Timeline): Timeline[] {
     return this.succession.timelines.filter((one) => this.isLaterState(one, earlier));
@@ -47,8 +51,9 @@ export class Histories {
     const continued = later.manifest.predecessors.filter(({ continuedBy }) => continuedBy === later.id);
     const revisions = [spanOf(later).firstRevision, ...continued.map(({ revision }) => revision)];
     // No cluster gets near the raised revision by its own writes, least of all a cluster that has started empty.
+    // `quorate recover --keep` adds a second step to a restored database.
     return this.restores.some(({ revision, bump }) => {
-      const [low, high] = [revision + bump - bumpStep / 2, revision + bump + bumpStep / 2];
+      const [low, high] = [revision + bump - bumpStep / 2, revision + bump + 1.5 * bumpStep];
       return entry.revision <= low && revisions.some((one) => low < one && one < high);
     });
   }

@@ -3,9 +3,9 @@ import type { BackupStore } from '../backup-store.ts';
 import { mergeManifests } from '../format/manifest.ts';
 import { isSameProcess, type SegmentFile } from '../format/names.ts';
 import { loadSegment } from '../format/segment.ts';
-import { compareMarks, isInSpan, type Mark, type UsersSpan } from '../format/users.ts';
+import { compareMarks, hasSameUsers, isInSpan, type Mark, type UsersSpan } from '../format/users.ts';
 import type { Period } from './periods.ts';
-import { lastSegmentOf, type Timeline } from './timeline.ts';
+import { lastSegmentOf, type Snapshot, type Timeline } from './timeline.ts';
 
 /** A job that works confirms the users more often than this. */
 const silenceMs = 15_000;
@@ -39,6 +39,10 @@ export async function loadUsersSpans(store: BackupStore, timeline: Timeline): Pr
     .sort((a, b) => (a.from && b.from ? compareMarks(a.from, b.from) : Number(!b.from) - Number(!a.from)));
 }
 
+/** Returns each snapshot that has other users or roles than the snapshot before it. */
+export const usersChangesOf = ({ snapshots }: Timeline): Snapshot[] =>
+  snapshots.filter((one, i) => !hasSameUsers(one, snapshots[i - 1] ?? one));
+
 /** A segment that cannot be read confirms nothing. */
 async function spanIn(store: BackupStore, file: SegmentFile): Promise<UsersSpan | undefined> {
   try {
@@ -49,7 +53,7 @@ async function spanIn(store: BackupStore, file: SegmentFile): Promise<UsersSpan 
   }
 }
 
-/** The wall clock adds the time in which no job ran. If it is wrong, it only causes a warning. */
+/** The wall clock adds the time in which no job ran. If it is wrong, a restore only asks needlessly. */
 const isLongAfter = (until: Mark, timeMs: number, runMs: number): boolean =>
   Math.max(timeMs - until.timeMs, runMs - until.runMs) > silenceMs;
 
@@ -76,8 +80,8 @@ export function reasonAfter(span: UsersSpan | undefined): string {
 }
 
 /**
- * Returns the times of a period without saved users. It leaves out the few seconds between two polls, of which only a
- * restore warns.
+ * Returns the times of a period without saved users. It leaves out the few seconds between two polls, at which only a
+ * restore stops.
  */
 export function usersGapsOf(period: Period, spans: readonly UsersSpan[]): UsersGap[] {
   const gaps: UsersGap[] = [];

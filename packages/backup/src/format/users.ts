@@ -41,6 +41,10 @@ const checksumsWithoutUsers = [[[false, 0]], [[false, 1]], [[], []]].map(checksu
 /** Tells whether the cluster of a snapshot had no users and no roles. */
 export const hasNoUsers = ({ users }: { readonly users: string }): boolean => checksumsWithoutUsers.includes(users);
 
+/** Tells whether the names of two snapshots show no change of the users or roles between them. */
+export const hasSameUsers = (a: { readonly users: string }, b: { readonly users: string }): boolean =>
+  a.users === b.users || (hasNoUsers(a) && hasNoUsers(b));
+
 export const compareMarks = (a: Mark, b: Mark): number => a.revision - b.revision || a.runMs - b.runMs;
 
 /** Orders the records of one span, the latest first. */

@@ -140,7 +140,6 @@ test('a CORRUPT alarm of its member stops a job, which then replaces the snapsho
   const text = 'cannot trust the data of its member: member 1 has a CORRUPT alarm';
   assert.deepEqual([healthy, savedRevision, problem, cluster.count('avoidEndpoint') > 0], [false, 0, text, true]);
   assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'c=1']);
-  assert.match(setup.warnings.join(), /had a CORRUPT alarm later/);
   assert.match((await setup.verify())[0]?.warning ?? '', /had a CORRUPT alarm later/);
   Object.assign(cluster, { memberId: 3n });
   await setup.finish(job.flush());

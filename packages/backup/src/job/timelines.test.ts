@@ -210,7 +210,7 @@ test('a job takes over the timeline of a job that has begun with it, once that j
   assert.equal(setup.logged(/^the target has a timeline of another job/).length, 2);
   await setup.stop(rival);
   await setup.pass(3000);
-  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
+  await assert.rejects(setup.keysAt(), { code: 'backup/choice' });
   await setup.pass(4000);
   assert.deepEqual(await setup.keysAt(), ['a=1']);
   const [entry] = (await setup.timelines())[1]?.manifest.predecessors ?? [];

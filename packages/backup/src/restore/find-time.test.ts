@@ -78,7 +78,7 @@ test('a time chooses its timeline, and a revision that two timelines have needs 
   assert.deepEqual(await setup.keysAt({ timeMs: endMs + 500 }), ['a=new']);
   assert.deepEqual(await setup.keysAt({ revision: 3 }), ['a=old', 'b=old']);
   assert.deepEqual(await setup.keysAt({ revision: 1 }), []);
-  const choice = /^several timelines have this moment; .*\n.*: revisions 1 to 3, .*\n.*: revisions 2 to 2, /;
+  const choice = /^several timelines have this moment:\n.*\(revisions 1 to 3, .*\n.*\(revisions 2 to 2, /;
   await assert.rejects(setup.keysAt({ revision: 2 }), { message: choice });
 });
 

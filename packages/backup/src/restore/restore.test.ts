@@ -96,11 +96,11 @@ test('a target without a backup is named, with a hint if it is a timeline', asyn
   await assert.rejects(load('/backup/20261226T045127Z-ab-0000000f'), /this is a timeline/);
 });
 
-test('a restore does without a damaged snapshot, and warns of the other users', async (t) => {
+test('a restore does without a damaged snapshot', async (t) => {
   const { setup, damage } = await savedCluster(t);
   damage(setup.names('snapshots')[1]);
   assert.deepEqual(await setup.keysAt(), ['a=8']);
-  assert.match(setup.warnings.join('\n'), /^.* its checksum is wrong .*\n.* has other users or roles \S+$/);
+  assert.match(setup.warnings.join('\n'), /^.* its checksum is wrong .*$/);
   assert.deepEqual(await verdictsOf(setup), ['2-5 5', '5-8 is damaged: its checksum is wrong']);
   damage(setup.names('snapshots')[0]);
   await assert.rejects(setup.keysAt(), /cannot be restored: the backup has no usable snapshot/);

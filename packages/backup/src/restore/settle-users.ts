@@ -1,8 +1,8 @@
 import { CodedError } from '@quorate/base';
-import { loadUsersSpans, reasonAfter } from '../catalog/saved-users.ts';
+import { loadUsersSpans, reasonAfter, usersGapsOf } from '../catalog/saved-users.ts';
 import { compareSnapshots, type Snapshot, type Timeline } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
-import { hasNoUsers, latestSpanFirst } from '../format/users.ts';
+import { hasNoUsers, hasSameUsers, isInSpan, latestSpanFirst } from '../format/users.ts';
 import { type Choice, mustChoose } from './choices.ts';
 import { chooseUsers } from './choose-users.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
@@ -58,6 +58,8 @@ export async function settleUsers(
   const hasChanged = latest.outdated !== undefined || since.some((one) => !hasSameUsers(one, snapshot));
   const isKnown = doubt === undefined || (hasNoUsers(snapshot) && !hasChanged);
   if (isKnown && (usersFrom === 'moment' || !hasChanged)) return { snapshot, isConfirmed: true };
+  if (usersFrom === undefined && !hasChanged && (await isJustAfterLastPoll(deps, plan, snapshot)))
+    return { snapshot, isConfirmed: false };
 
   const choiceOf = (one: Snapshot, name: string, what: string): Choice => ({
     change: { usersFrom: name },
@@ -93,9 +95,18 @@ async function latestUsersOf({ store, showTime }: ReadDeps, timeline: Timeline):
   return { snapshot, outdated: span?.end && `${reasonAfter(span)} after ${showTime(span.until.timeMs)}` };
 }
 
+/**
+ * A cluster that fails during writes leaves a few revisions after the job's last poll. A change of the users among them
+ * is lost like the last unsaved writes, and no choice could bring it back.
+ */
+async function isJustAfterLastPoll({ store }: ReadDeps, { period, revision }: Plan, snapshot: Snapshot) {
+  const spans = await loadUsersSpans(store, period.timeline);
+  const [last] = spans.toSorted(latestSpanFirst);
+  if (last === undefined || last.isPartial || !isInSpan(snapshot, last) || revision < last.until.revision) return false;
+  return usersGapsOf(period, spans).at(-1)?.isOpen !== true;
+}
+
 /** The name of a lost snapshot still shows that the users have changed. */
 const allSnapshotsOf = ({ snapshots, lostSnapshots }: Timeline): Snapshot[] => [...snapshots, ...lostSnapshots];
 
 const isAfter = (a: Snapshot, b: Snapshot): boolean => compareSnapshots(a, b) > 0;
-
-const hasSameUsers = (a: Snapshot, b: Snapshot): boolean => a.users === b.users || (hasNoUsers(a) && hasNoUsers(b));

@@ -140,7 +140,7 @@ export class BackupSetup {
     });
   }
 
-  /** Restores a moment. @returns the names of its users, and what the restore would warn of */
+  /** Restores a moment. @returns the names of its users, and why they may not be those of the moment */
   async usersAt(moment: Moment = {}) {
     const deps = await this.deps();
     const { doubt, alternatives } = await withPlan(deps, moment, async (plan) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startBackup } from '@quorate/backup';
@@ -69,6 +69,19 @@ test('the commands find deleted keys, bring them back, and restore a member', as
   }
   assert.match((await run('log', ...from)).stderr, /ends at revision 6 .* up to revision 1000000005 .* unknown/);
   assert.doesNotMatch((await run('list', `--from=${to}`, '--identity-file=AGE-SECRET-KEY-1X')).stderr, /KEY-1X/);
+});
+
+test('restores from a backup that cannot record them get different revisions', async (t) => {
+  const folder = scratchDir('backup');
+  const to = join(folder, 'backup');
+  const backup = await startBackup({ client: (await startInMemory(t)).client(), to });
+  await backup.flush();
+  await backup.stop();
+  writeFileSync(join(to, 'restores'), '');
+  const bumpOf = async (name: string): Promise<number> =>
+    JSON.parse((await run('restore', `--from=${to}`, `--data-dir=${join(folder, name)}`, '-w', 'json')).stdout).bump;
+  const [first, second] = [await bumpOf('first'), await bumpOf('second')];
+  assert.ok(second > first && first > 1_000_000_000, `${first} and ${second}`);
 });
 
 test('run rejects wrong settings before it connects', async () => {

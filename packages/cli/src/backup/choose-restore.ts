@@ -53,7 +53,7 @@ export interface ChosenRestore extends RestorePlan {
   readonly moment: Moment;
   /**
    * Writes the database, without a checksum at its end and without the bump, and records the restore in the backup. The
-   * result has the same timeline and revision. It has another snapshot if a file proves damaged, and a higher bump if
+   * result has the same timeline and revision. It has another snapshot if a file proves damaged, and another bump if
    * the backup is read-only, so use the bump of the result.
    * @throws ExitError with the choices, if a damaged file leaves a choice
    */
@@ -72,38 +72,38 @@ export async function chooseRestore(source: Source, flags: FlagValues, caller: R
   const givenBump = flags.isSet('bump-revision') ? flags.integer('bump-revision') : undefined;
   const recordOf = ({ period, revision }: Plan) =>
     restoreOf(period.timeline.id, revision, caller.cluster, caller.member);
-  // Without the records, only the clock leads above the revisions of an earlier restore.
-  const bumpByClock = (bump: number, { revision }: Plan) =>
-    givenBump ?? Math.max(bump, clockRevision(source.clock.wallMs()) - revision);
-  const withRestore = <Result>(asked: Moment, work: (restore: RestorePlan) => Promise<Result>) =>
+  const withRestore = <Result>(asked: Moment, work: (restore: RestorePlan, clockBump: number) => Promise<Result>) =>
     withChoices(caller.command, moment, () =>
-      withSettledPlan(source, asked, restores ?? [], async (plan, { later, highestRevision }) => {
-        const users = await settleUsers(source, plan, asked, later);
+      withSettledPlan(source, asked, restores ?? [], async (keysPlan, { later, highestRevision }) => {
+        const users = await settleUsers(source, keysPlan, asked, later);
+        const plan = { ...keysPlan, usersFrom: users.snapshot };
         const highest = Math.max(highestRevision, caller.highestRevision ?? 0);
-        const bump = givenBump ?? chooseBump(recordOf(plan), restores ?? [], highest);
-        const full = { ...plan, usersFrom: users.snapshot };
-        return work({ plan: full, users, bump: restores === undefined ? bumpByClock(bump, plan) : bump });
+        const highestStart = Math.max(highest, ...(restores ?? []).map(({ revision, bump }) => revision + bump));
+        // Without a record of each restore, only the clock keeps the revisions of two restores apart.
+        const clockBump = givenBump ?? clockRevision(source.clock.wallMs(), highestStart) - plan.revision;
+        const bump = givenBump ?? (restores ? chooseBump(recordOf(plan), restores, highest) : clockBump);
+        return work({ plan, users, bump }, clockBump);
       }),
     );
   const chosen = await withRestore(moment, async (restore) => restore);
 
-  const record = async ({ plan, bump }: RestorePlan): Promise<number> => {
+  const record = async (plan: Plan, bump: number, clockBump: number): Promise<number> => {
     try {
       if (bump > 0) await recordRestore(source.store, { ...recordOf(plan), bump });
       return bump;
     } catch (error) {
       const effect = givenBump === undefined ? ', so its revision comes from the clock' : '';
       source.note(`The restore cannot be recorded in the backup${effect}: ${messageOf(error)}`);
-      return bumpByClock(bump, plan);
+      return clockBump;
     }
   };
   // A job that still runs must not move the latest moment between the plan and the write.
   const { period, revision } = chosen.plan;
   const pinned = { ...moment, timeline: period.timeline.id, ...(moment.timeMs === undefined && { revision }) };
   const write = (path: string) =>
-    withRestore(pinned, async ({ plan, users }) => {
+    withRestore(pinned, async ({ plan, users }, clockBump) => {
       const changes = await writeKeys(source, plan, chosen.bump, path);
-      return { plan, users, changes, bump: await record({ plan, users, bump: chosen.bump }) };
+      return { plan, users, changes, bump: await record(plan, chosen.bump, clockBump) };
     });
   return { ...chosen, moment, write };
 }

@@ -1,7 +1,8 @@
-import { loadRestores, withKeys, withSettledPlan, writeDatabase } from '@quorate/backup/parts';
+import { withKeys, withSettledPlan, writeDatabase } from '@quorate/backup/parts';
 import { LeaseTtls } from '@quorate/transfer';
 import type { Invocation } from '../command-line/command.ts';
 import { exportFormat, writeExport } from '../ctl/transfer/write-export.ts';
+import { loadRestoresIfReadable } from './histories.ts';
 import { prefixOf } from './key-text.ts';
 import { commandWithoutMoment, withChoices } from './print-choices.ts';
 import { momentOf, planText, withSource, withTemporaryFile } from './source.ts';
@@ -13,8 +14,7 @@ export function exportKeys(invocation: Invocation): Promise<void> {
   return withSource(invocation, (source) =>
     withTemporaryFile(flags, async (path) => {
       const moment = momentOf(flags, source);
-      // Without the records, the command only asks more often.
-      const restores = await loadRestores(source.store).catch(() => []);
+      const restores = await loadRestoresIfReadable(source);
       const origin = await withChoices(commandWithoutMoment(invocation), moment, () =>
         withSettledPlan(source, moment, restores, async (plan) => {
           await writeDatabase(source, plan, path);

@@ -6,18 +6,22 @@ import {
   periodsOf,
   Succession,
   stretchesOf,
+  type Timeline,
   type UsersGap,
 } from '@quorate/backup/parts';
 import { humanBytes } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
 import type { Invocation } from '../command-line/command.ts';
 import { localTime } from '../local-time.ts';
-import { type Source, timelineOf, wantsJson, withSource } from './source.ts';
+import { countKeys, describeUsersChanges, noteReplaced, usersChangesText } from './histories.ts';
+import { type Source, timelineOf, wantsJson, withSource, withTemporaryFile } from './source.ts';
 import { durationOf } from './times.ts';
 import { describeUsersGap, loadUsersGaps, usersGapText, warnOfUsersGap } from './users-gaps.ts';
 
 /** An idle job writes more often than this. */
 const silenceMs = 30_000;
+/** Without `--count-keys`, the command downloads at most this size of a timeline to count its keys. */
+const countedBytesMax = 64 * 1024 * 1024;
 
 /** Prints the periods that can be restored, and the revisions between them that cannot. */
 export function list(invocation: Invocation): Promise<void> {
@@ -27,6 +31,16 @@ export function list(invocation: Invocation): Promise<void> {
   return withSource(invocation, async (source) => {
     const { timelines: all, latest } = new Succession(await loadTimelines(source, timelineOf(flags)));
     const usersGaps = await Promise.all(all.map((timeline) => loadUsersGaps(source, timeline)));
+    const replaced = await noteReplaced(source, all);
+    const candidates = [...replaced, ...latest];
+    const isAsked = flags.isOn('count-keys');
+    const counted = isAsked ? all : candidates.length > 1 ? candidates : [];
+    const keys = new Map<Timeline, number | undefined>();
+    for (const timeline of counted) {
+      await withTemporaryFile(flags, async (path) => {
+        keys.set(timeline, await countKeys(source, timeline, path, isAsked ? Infinity : countedBytesMax));
+      });
+    }
     const timelines = all.map((timeline, i) => {
       const periods = periodsOf(timeline);
       const [gaps, lost] = [gapsOf(timeline, periods), lostFilesOf(timeline, periods)];
@@ -34,7 +48,15 @@ export function list(invocation: Invocation): Promise<void> {
       const lastGap = usersGaps[i]?.at(-1)?.at(-1);
       if (lastGap?.isOpen && latest.includes(timeline)) warnOfUsersGap(source, timeline, lastGap);
       const described = periods.map((period, j) => describe(period, usersGaps[i]?.[j] ?? []));
-      return { id: timeline.id, periods: described, gaps, lost, untilMs };
+      const { id, clusterId } = timeline;
+      const summary = {
+        id,
+        clusterId,
+        keys: keys.get(timeline),
+        isReplaced: replaced.includes(timeline),
+        usersChanges: describeUsersChanges(timeline),
+      };
+      return { summary, periods: described, gaps, lost, untilMs };
     });
     if (latest.length > 1) {
       source.note(
@@ -48,10 +70,13 @@ export function list(invocation: Invocation): Promise<void> {
       const [periods, gaps, lost] = (['periods', 'gaps', 'lost'] as const).map((key) =>
         timelines.flatMap((one): object[] => one[key]),
       );
-      program.stdout.write(`${JSON.stringify({ periods, gaps, lost, latest: latest.map(({ id }) => id) })}\n`);
+      const summaries = timelines.map(({ summary }) => summary);
+      program.stdout.write(
+        `${JSON.stringify({ periods, gaps, lost, latest: latest.map(({ id }) => id), timelines: summaries })}\n`,
+      );
       return;
     }
-    for (const { id, periods, gaps, lost } of timelines) {
+    for (const { summary, periods, gaps, lost } of timelines) {
       const entries = [...periods, ...gaps].sort((a, b) => a.firstRevision - b.firstRevision);
       const lines = entries.map((entry) => {
         const revisions = `  revisions ${entry.firstRevision} to ${entry.lastRevision}`;
@@ -65,7 +90,11 @@ export function list(invocation: Invocation): Promise<void> {
         return `${revisions}, ${from} to ${until} (${files})\n${notes.join('')}`;
       });
       const losses = lost.map(({ firstRevision, problem }) => `  at revision ${firstRevision}, ${problem}\n`);
-      program.stdout.write(`timeline ${id}\n${[...lines, ...losses].join('')}`);
+      const { id, clusterId, keys: count, isReplaced, usersChanges } = summary;
+      const end = count === undefined ? '' : `, with ${count} key${count === 1 ? '' : 's'} at the end`;
+      const cluster = `  cluster ${clusterId}${end}${isReplaced ? ', wiped or replaced afterwards' : ''}\n`;
+      const users = usersChangesText(usersChanges).map((line) => `  ${line}\n`);
+      program.stdout.write(`timeline ${id}\n${[...lines, ...losses, cluster, ...users].join('')}`);
     }
   });
 }

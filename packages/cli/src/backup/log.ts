@@ -13,6 +13,7 @@ import { exitCodes, type Invocation, SilentExit } from '../command-line/command.
 import { LineWriter } from '../command-line/line-writer.ts';
 import { jsonLine } from '../command-line/output.ts';
 import { localTime } from '../local-time.ts';
+import { describeUsersChanges, noteReplaced, usersChangesText } from './histories.ts';
 import { keyText, prefixOf } from './key-text.ts';
 import { type Source, timelineOf, timeOf, wantsJson, withSource } from './source.ts';
 
@@ -57,6 +58,9 @@ export function log(invocation: Invocation): Promise<void> {
       isEmpty &&= entry === undefined;
     }
     if (isEmpty) source.note('The backup has no such change.');
+    const usersChanges = timelines.flatMap(describeUsersChanges).filter(({ time }) => Date.parse(time) >= sinceMs);
+    for (const line of usersChangesText(usersChanges)) source.note(`The ${line}`);
+    await noteReplaced(source, timelines);
     noteLimits(source, timelines, sinceMs);
     if (!isComplete) throw new SilentExit(exitCodes.failure);
   });

@@ -80,6 +80,12 @@ const root: Command = {
             default: '5m',
           },
         ),
+        flag(
+          'count-keys',
+          'bool',
+          'counts the keys at the end of each timeline; by default only in small timelines between which a restore must choose',
+        ),
+        tempFlag,
         formatFlag,
       ],
       argumentProblem: maximumArguments(0),

@@ -46,13 +46,19 @@ test('the commands report the users that a job with an old password has missed, 
   await Promise.all([second.stop(), first.stop()]);
   const restore = (name: string, ...args: string[]) =>
     run('restore', `--data-dir=${join(folder, name)}`, '--revision=2', ...args);
-  const { stdout, stderr } = await restore('warned', '-w', 'json');
-  assert.equal(JSON.parse(stdout).usersConfirmed, false);
-  assert.match(stderr, /^Warning: the restore may not have the users and roles of its moment/);
-  const choice = /--users-from=\S+/.exec(stderr)?.[0] ?? assert.fail(stderr);
+  const { code, stderr } = await restore('stopped');
+  assert.equal(code, 1);
+  assert.match(stderr, /^Error: the users and roles of this moment are unknown, because .* rejected the job's user/);
+  const choice = '--users-from=latest';
+  assert.ok(
+    stderr.includes(`\n  quorate backup restore --data-dir=${folder}/stopped --from=${to} ${choice} --revision=2\n`),
+    stderr,
+  );
+  const [, name] = /users or roles changed by revision 3, .* (--users-from=\S+)/.exec((await run('list')).stdout) ?? [];
+  assert.ok((await run('log')).stderr.includes(`${name}\n`));
   const peers = '--initial-cluster=default=http://localhost:2380,other=http://localhost:2381';
-  assert.match((await restore('first', choice, peers)).stdout, new RegExp(`other members with: .* ${choice} `));
-  await restore('chosen', choice);
+  assert.match((await restore('first', choice, peers)).stdout, new RegExp(`other members with: .* ${name} `));
+  assert.equal(JSON.parse((await restore('chosen', choice, '-w', 'json')).stdout).usersConfirmed, false);
   const restored = await startQuorate({ dataDir: join(folder, 'chosen') });
   try {
     assert.equal((await restored.client(authOf('job', 'new')).get('secret'))?.value, '1');

@@ -1,6 +1,7 @@
 import { loadTimelines, Succession, verify } from '@quorate/backup/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { jsonLine } from '../command-line/output.ts';
+import { noteReplaced } from './histories.ts';
 import { timelineOf, wantsJson, withSource, withTemporaryFile } from './source.ts';
 import { loadUsersGaps, warnOfUsersGap } from './users-gaps.ts';
 
@@ -17,7 +18,13 @@ export function verifyBackup(invocation: Invocation): Promise<void> {
         const last = gaps.at(-1);
         if (last !== undefined) warnOfUsersGap(source, timeline, last, gaps.length - 1);
       }
-      for await (const verdict of verify(source, timelines, flags.isOn('all'), path)) {
+      const replaced = await noteReplaced(source, timelines);
+      async function* verdicts() {
+        // After a wipe, the last state of the earlier cluster is the one to restore.
+        for (const timeline of flags.isOn('all') ? [] : replaced) yield* verify(source, [timeline], false, path);
+        yield* verify(source, timelines, flags.isOn('all'), path);
+      }
+      for await (const verdict of verdicts()) {
         const { timeline, firstRevision, lastRevision, hashRevision, problem, warning } = verdict;
         const result =
           hashRevision === undefined

@@ -17,6 +17,7 @@ import { badArguments } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
 import { readLine } from '../command-line/read-line.ts';
 import { withExitCodes } from '../utl/failures.ts';
+import { checkKeptFile } from './check-kept-file.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
 
@@ -39,6 +40,7 @@ export async function recover(invocation: Invocation): Promise<void> {
     isDryRun: flags.isOn('dry-run'),
     ...salvageOptionsOf(invocation),
   };
+  if (options.keep?.kind === 'snapshot') await checkKeptFile(options.keep.path);
   const { salvages, combined, backup, outputPath } = options;
   if ((salvages || combined?.length || backup || outputPath) && (options.replaces || options.keep?.kind === 'cluster'))
     throw badArguments('a member that joins a running cluster gets its data from there, and needs no salvage');

@@ -26,11 +26,19 @@ export const newMemberFlags: readonly Flag[] = [
 const restoreFlags: readonly Flag[] = [
   flag('data-dir', 'string', 'the new data directory; by default NAME.etcd, where NAME is the name of the member'),
   ...newMemberFlags,
-  flag('skip-hash-check', 'bool', 'accept a file without a valid digest, such as a copy of the database of a member'),
+  flag(
+    'skip-hash-check',
+    'bool',
+    'accept a file without a valid digest, such as the database of a member; the write-ahead log beside it is applied',
+  ),
   flag('initial-memory-map-size', 'uint', 'accepted for compatibility; Quorate does not map the database into memory', {
     default: '10737418240',
   }),
-  flag('bump-revision', 'uint', 'a number to add to the revision, so that clients never see the revision decrease'),
+  flag(
+    'bump-revision',
+    'uint',
+    'a number to add to the revision; by default the revision is raised far enough for clients to read all keys again; an explicit 0 keeps the revision and the history',
+  ),
   flag(
     'mark-compacted',
     'bool',

@@ -27,13 +27,24 @@ async function readWithMember(dataDir: string) {
 
 test('a member starts with the keys of a restored snapshot', async () => {
   const { dataDir, restore } = await start();
-  const { code, stdout, stderr } = await restore();
+  const { code, stdout, stderr } = await restore('--bump-revision=0');
   assert.deepEqual([code, stdout], [0, ''], stderr);
   assert.deepEqual(
     stderr.split('\n').map((line) => line.split('\t')[3]),
     ['restoring snapshot', 'added member', 'restored snapshot', undefined],
   );
   assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: 5 });
+});
+
+test('by default, each restore of a single member has a higher revision than the restore before', async () => {
+  const { directory, snapshot } = await start();
+  let seen = 1_000_000_000;
+  for (const dataDir of [join(directory, 'first'), join(directory, 'second')]) {
+    assert.equal((await restore(snapshot, dataDir)).code, 0);
+    const { value, revision } = await readWithMember(dataDir);
+    assert.ok(value === '3' && revision > seen, `revision ${revision} follows ${seen}`);
+    seen = revision;
+  }
 });
 
 test('the revision of a restored snapshot can be raised, and older revisions are then compacted', async () => {
@@ -53,6 +64,7 @@ test('the members of one restored cluster have the same cluster id and log', asy
     const dataDir = join(directory, name);
     const flags = [`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${url}`];
     assert.equal((await restore(snapshot, dataDir, ...flags)).code, 0);
+    assert.match((await utl('inspect', dataDir)).stdout, / 1000000005, compacted at 1000000005\n/);
     logs.push((await utl('inspect', dataDir, '-w', 'json')).stdout);
   }
   const [first, ...others] = logs.map((log) => JSON.parse(log).log);
@@ -61,6 +73,17 @@ test('the members of one restored cluster have the same cluster id and log', asy
     assert.notEqual(log.memberId, first.memberId);
     assert.deepEqual({ ...log, memberId: '', path: '' }, { ...first, memberId: '', path: '' });
   }
+  // etcd's tool keeps the revision, so its member must belong to another cluster.
+  const kept = join(directory, 'kept');
+  await restore(
+    snapshot,
+    kept,
+    '--name=a',
+    `--initial-cluster=${cluster}`,
+    `--initial-advertise-peer-urls=${urls.a}`,
+    '--bump-revision=0',
+  );
+  assert.notEqual(JSON.parse((await utl('inspect', kept, '-w', 'json')).stdout).log.clusterId, first.clusterId);
 });
 
 test('a snapshot without a valid digest is rejected, and nothing is left of it', async () => {
@@ -117,7 +140,8 @@ test('a restore replaces no files', async () => {
   const { directory, dataDir, restore } = await start();
   const wal = join(directory, 'wal');
   mkdirSync(wal);
-  assert.equal((await restore('--wal-dir', wal)).stderr, `Error: wal-dir "${wal}" exists\n`);
+  writeFileSync(join(wal, 'file'), '');
+  assert.equal((await restore('--wal-dir', wal)).stderr, `Error: wal-dir "${wal}" exists and is not empty\n`);
   mkdirSync(dataDir);
   writeFileSync(join(dataDir, 'file'), '');
   const { code, stderr } = await restore();

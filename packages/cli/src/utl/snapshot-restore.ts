@@ -1,13 +1,23 @@
+import { realpath } from 'node:fs/promises';
 import { hasCode, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom, sha256 } from '@quorate/base/node';
-import { restoreSnapshot } from 'quorate/parts';
+import {
+  clockRevision,
+  findOwnLog,
+  type NewMemberDeps,
+  type OwnLog,
+  readLastRevision,
+  revisionGap,
+} from '@quorate/recovery';
+import { applyLogToCopy, restoreSnapshot } from 'quorate/parts';
 import { badArguments, onlyArgument } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
-import { layoutOfFlags, newMemberOf } from './new-member-flags.ts';
+import { hasPeers, layoutOfFlags, newMemberOf } from './new-member-flags.ts';
 import { verifyRestored, wantsVerification } from './verify-restored.ts';
 
 /** Creates the data directory of a member of a new cluster with the content of a snapshot. */
@@ -35,13 +45,22 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
       'initial-memory-map-size': flags.integer('initial-memory-map-size'),
     };
     const progress = new Progress(program.stderr, 'copying');
+    const skipsHashCheck = flags.isOn('skip-hash-check');
+    const ownLog = skipsHashCheck ? await findOwnLog(deps, await realpath(source).catch(() => source)) : undefined;
+    let notes: readonly string[] = [];
+    const settleCluster = async (path: string) => {
+      const settled = await settle(deps, flags, path, ownLog);
+      notes = settled.notes;
+      return { member: await newMemberOf(flags, clock, logger, settled.origin), bumpRevision: settled.bump };
+    };
     try {
       await restoreSnapshot(deps, {
         snapshotPath: source,
         layout,
         member,
         bumpRevision: bump,
-        skipsHashCheck: flags.isOn('skip-hash-check'),
+        settleCluster,
+        skipsHashCheck,
         onStart: () => logger.info('restoring snapshot', fields),
         onNewerData: (text) => logger.warn(text),
         onProgress: (done, total) => (done < total ? progress.report(done, total) : progress.end()),
@@ -53,8 +72,36 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
     } finally {
       progress.end();
     }
+    for (const note of notes) logger.info(note);
     logger.info('restored snapshot', fields);
     if (wantsVerification(program.env)) await verifyRestored(deps, layout);
-    tellPerson(program, `Restored ${source} into ${dataDir}. Start the member with this --data-dir.`);
+    tellPerson(program, `Restored ${source} into ${dataDir}. Start the member with this --data-dir.`, ...notes);
   });
+}
+
+/**
+ * Completes the copied database with its log, and chooses the bump.
+ * @returns also a text for the cluster's token, so that members with different states reject each other
+ */
+async function settle(deps: NewMemberDeps, flags: FlagValues, path: string, ownLog: OwnLog | undefined) {
+  const lastIndex = ownLog?.hasLaterWrites === true ? await applyLogToCopy(deps, ownLog, path) : undefined;
+  const notes = lastIndex === undefined ? [] : ['The last writes come from the write-ahead log beside the database.'];
+  const givenBump =
+    flags.isSet('bump-revision') || flags.isSet('mark-compacted') ? flags.integer('bump-revision') : undefined;
+  // With a given bump, the ids are those of etcd's tool, which may restore the other members.
+  if (givenBump !== undefined && lastIndex === undefined) return { bump: givenBump, origin: '', notes };
+  const revision = await readLastRevision(deps, path);
+  const clockBump = clockRevision(deps.clock.wallMs(), revision) - revision;
+  // The members of a cluster are restored at different times, and have only the file in common.
+  const bump = givenBump ?? (hasPeers(flags) ? revisionGap : clockBump);
+  if (givenBump === undefined) {
+    notes.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
+    if (hasPeers(flags)) {
+      notes.push(
+        'If clients have used a cluster that was restored after this snapshot was saved, restore all members with ' +
+          `--bump-revision=${Math.max(clockBump, 2 * revisionGap)} --mark-compacted instead.`,
+      );
+    }
+  }
+  return { bump, origin: hasPeers(flags) ? ` ${revision} ${bump} ${lastIndex ?? ''}` : '', notes };
 }

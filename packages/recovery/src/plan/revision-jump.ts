@@ -8,8 +8,12 @@ const revisionsPerMs = 100;
 /**
  * Returns a revision that grows faster than that of any cluster. A restore that knows nothing of earlier restores gets
  * above their revisions with it.
+ * @param highestKnown the result is above this revision, whatever the clock shows
  */
-export const clockRevision = (wallMs: number): number => Math.floor(wallMs - clockEpochMs) * revisionsPerMs;
+export function clockRevision(wallMs: number, highestKnown: number): number {
+  const revision = Math.floor(wallMs - clockEpochMs) * revisionsPerMs;
+  return revision > Math.max(highestKnown, revisionGap) ? revision : highestKnown + revisionGap;
+}
 
 export const jumpText = (revision: number): string =>
   `The revision jumps to ${revision}, so that clients read all keys again.`;

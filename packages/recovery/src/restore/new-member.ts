@@ -25,6 +25,7 @@ import {
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
+import { lastRevisionOf } from '../directory/database-overview.ts';
 import { checkRevision, newerVersionOf } from '../directory/newer-data.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
@@ -59,10 +60,7 @@ export async function writeMembership(
   bump: number,
   revisionMax = Number.MAX_SAFE_INTEGER,
 ): Promise<string | undefined> {
-  const database = await Database.open(deps, path).catch((cause: unknown) => {
-    if (!(cause instanceof CodedError)) throw cause;
-    throw new CodedError('restore/open-database', `failed to open database ${path}`, { cause });
-  });
+  const database = await openCopy(deps, path);
   try {
     const newerVersion = readCommitted(database, newerVersionOf);
     if (bump > 0) readCommitted(database, checkRevision);
@@ -86,6 +84,24 @@ export async function writeMembership(
     await database.close();
   }
 }
+
+/** Returns the revision of the last record in a database file, to which a bump is added. */
+export async function readLastRevision(deps: NewMemberDeps, path: string): Promise<number> {
+  const database = await openCopy(deps, path);
+  const transaction = database.beginRead();
+  try {
+    return lastRevisionOf(transaction);
+  } finally {
+    transaction.close();
+    await database.close();
+  }
+}
+
+const openCopy = (deps: NewMemberDeps, path: string): Promise<Database> =>
+  Database.open(deps, path).catch((cause: unknown) => {
+    if (!(cause instanceof CodedError)) throw cause;
+    throw new CodedError('restore/open-database', `failed to open database ${path}`, { cause });
+  });
 
 function replaceMembers(transaction: WriteTransaction, { clusterId, bootstrap }: NewMember, logger: Logger): void {
   const members = emptyBucket(transaction, BucketId.members);

@@ -83,6 +83,16 @@ test('a restore writes a directory with the keys of the snapshot, and only the n
   }
 });
 
+test('a restore accepts new volumes as its directories', async () => {
+  for (const own of [layoutOf('/data', '/log'), layoutOf('/data', '/data/log')]) {
+    const volumes = ['/data/lost+found/file', `${own.wal}/lost+found/file`];
+    const deps = newDeps(await withFiles([...(await snapshotFile()), ...volumes]));
+    await restore(deps, { layout: own });
+    assert.deepEqual(await inspectDirectory(deps, own), { kind: 'restored' });
+    for (const path of volumes) assert.ok(await deps.disk.exists(path));
+  }
+});
+
 test('a restore of newer data names the way back', async () => {
   const texts: string[] = [];
   await restore(newDeps(await withFiles(await snapshotFile('9.1.0'))), { onNewerData: (text) => texts.push(text) });
@@ -95,6 +105,14 @@ test('a restore that is refused or fails leaves the disk as it was', async () =>
   const rows: readonly (readonly [string[], (deps: Deps) => Parameters<typeof restore>[1], RegExp])[] = [
     [['/data/file', '/data/restore.tmp/file'], () => ({ onStart: () => assert.fail() }), /data-dir "\/data" not empty/],
     [['/log/file'], () => separate, /wal-dir "\/log" exists/],
+    [
+      ['/data/lost+found/file', '/log/lost+found/file'],
+      ({ disk }) => {
+        disk.onOperation = (operation, path) => (operation === 'rename' && /member$/.test(path) ? 'fail' : undefined);
+        return separate;
+      },
+      /injected failure/,
+    ],
     [[], () => ({ bumpRevision: revisionLimit - 5 }), /revision 5 with the bump is too high/],
     [[], ({ disk }) => ({ createDatabase: async (path) => void (await withFiles([path], disk)) }), /failed to open/],
     [[], (deps) => ({ createDatabase: async (path) => (await Database.open(deps, path)).close() }), /no bucket "key"/],

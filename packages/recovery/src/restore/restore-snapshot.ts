@@ -11,6 +11,7 @@ import {
   touchDirectory,
 } from '@quorate/storage';
 import { downgradeAdvice } from '../directory/newer-data.ts';
+import { removeFiles } from '../directory/set-aside.ts';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
 
 /** The dependencies of `restoreSnapshot`. */
@@ -97,6 +98,7 @@ async function writeMember(
   const { member, bumpRevision } = (await options.settleCluster?.(staged.database)) ?? options;
   const newerVersion = await writeMembership(deps, staged, member, bumpRevision, revisionLimit - 1);
   if (newerVersion !== undefined) options.onNewerData?.(downgradeAdvice(newerVersion));
+  const hadWalDirectory = await disk.exists(staged.wal);
   try {
     await startLog(deps, staged, member, options.walSegmentBytes);
     if (await disk.exists(layout.member)) {
@@ -108,18 +110,24 @@ async function writeMember(
     await disk.rename(staged.member, layout.member);
   } catch (error) {
     // With this code the log belongs to another program.
-    if (!hasCode(error, 'disk/exists')) await disk.removeAll(staged.wal);
+    if (hasCode(error, 'disk/exists')) throw error;
+    await (hadWalDirectory ? removeFiles(disk, staged.wal) : disk.removeAll(staged.wal));
     throw error;
   }
 }
 
-/** Makes sure that the restore replaces no other data. */
-async function checkTargets(disk: Disk, { root, wal }: DataDirectoryLayout): Promise<void> {
-  const names = (await disk.exists(root)) ? await disk.list(root).catch(() => ['unreadable']) : [];
-  if (names.some((name) => name !== restoreDirectoryName)) {
+/** Makes sure that the restore replaces no other data. Each of the two directories may be a new volume. */
+async function checkTargets(disk: Disk, { root, member, wal }: DataDirectoryLayout): Promise<void> {
+  const contentOf = async (directory: string) => {
+    const names = (await disk.exists(directory)) ? await disk.list(directory).catch(() => ['unreadable']) : [];
+    return names.filter((name) => name !== 'lost+found');
+  };
+  const isWalDirectory = (name: string) => `${root}/${name}` === wal && wal !== member;
+  if ((await contentOf(root)).some((name) => name !== restoreDirectoryName && !isWalDirectory(name))) {
     throw new CodedError('restore/not-empty', `data-dir ${JSON.stringify(root)} not empty or could not be read`, {
       reason: 'restore/data-dir',
     });
   }
-  if (await disk.exists(wal)) throw new CodedError('restore/not-empty', `wal-dir ${JSON.stringify(wal)} exists`);
+  if ((await contentOf(wal)).length > 0)
+    throw new CodedError('restore/not-empty', `wal-dir ${JSON.stringify(wal)} exists and is not empty`);
 }

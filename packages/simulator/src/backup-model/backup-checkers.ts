@@ -34,7 +34,7 @@ const isStateOf = (cluster: ModelCluster, outcome: Outcome): boolean =>
   keysText(cluster.keysAt(outcome.revision).values()) === outcome.keys;
 
 const asksForTimeline = (outcome: Outcome): boolean =>
-  outcome instanceof CodedError && outcome.message.includes('choose one with --timeline');
+  outcome instanceof CodedError && outcome.code === 'backup/choice';
 
 /** Compares what the target restores with what the clusters had, and with what the jobs have reported. */
 export class BackupCheckers {
