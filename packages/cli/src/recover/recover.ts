@@ -21,6 +21,7 @@ import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from 
 import type { FlagValues } from '../command-line/flag.ts';
 import { readLine } from '../command-line/read-line.ts';
 import { withExitCodes } from '../utl/failures.ts';
+import { checkKeptFile } from './check-kept-file.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
 import { choiceLines, repeatCommand } from './repeat-command.ts';
@@ -50,6 +51,7 @@ export async function recover(invocation: Invocation): Promise<void> {
       .map((paths) => ({ ...paths, isFile: statSync(paths.path).isFile() })),
     outputPath: output === '' ? undefined : resolve(output),
   };
+  if (keep?.kind === 'snapshot') await checkKeptFile(keep.path);
   const salvages = options.salvages || options.combined?.length || output !== '';
   if (options.replaces === true && keep !== undefined && keep.kind !== 'cluster')
     throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');

@@ -21,7 +21,7 @@ test('--summary-file describes the files from before the plan, and tells whether
     const { state, owner, voters, revision, hasBegun } = JSON.parse(readFileSync(file, 'utf8'));
     return [state, owner, voters, revision, hasBegun];
   }
-  const leastRevision = clockRevision(Date.now());
+  const leastRevision = clockRevision(Date.now(), 0);
   const copy = `--data-dir=${join(folder, 'copy')}`;
   const keep = `--keep=${join(dataDir, 'member', 'snap', 'db')}`;
   assert.deepEqual(await summarize(copy, keep, '--yes'), ['empty', undefined, [], 0, true]);

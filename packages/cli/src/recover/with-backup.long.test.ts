@@ -61,7 +61,7 @@ test('one command restores a revision, and only a plan that runs is recorded in 
 test('the revision comes from the clock if the backup cannot record the recovery', async () => {
   const { backup, recover, read } = await prepare();
   symlinkSync(join(backup, 'missing', 'folder'), join(backup, 'restores'));
-  const least = clockRevision(Date.now());
+  const least = clockRevision(Date.now(), 0);
   assert.match(await recover([`--backup=${backup}`, '--yes']), /cannot be recorded.*exit 0$/s);
   const { value, revision } = await read();
   assert.deepEqual([value, revision >= least], ['four', true]);

@@ -53,7 +53,7 @@ async function readHighestRevision(source: Source): Promise<number> {
   const saved = (await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision);
   const restored = await loadRestores(source.store).then(
     (records) => records.map(({ revision, bump }) => revision + bump),
-    () => [clockRevision(source.clock.wallMs())],
+    () => [clockRevision(source.clock.wallMs(), 0)],
   );
   return Math.max(...saved, ...restored);
 }
@@ -93,7 +93,7 @@ async function record({ store, clock, note }: Source, revision: number): Promise
     await recordRestore(store, { ...restoreOf('', 1, [], ''), bump: revision - 1 });
     return revision;
   } catch (error) {
-    const raised = Math.max(revision, clockRevision(clock.wallMs()));
+    const raised = Math.max(revision, clockRevision(clock.wallMs(), 0));
     note(`The recovery cannot be recorded in the backup, so the revision jumps to ${raised}: ${messageOf(error)}`);
     return raised;
   }

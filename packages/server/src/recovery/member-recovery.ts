@@ -47,6 +47,7 @@ import {
   removeStagings,
   repairFindingsOf,
   type SavedState,
+  revisionGap,
   salvage,
   salvageReportPath,
   sizeOf,
@@ -467,7 +468,7 @@ export class MemberRecovery {
     else choice = keep;
     const copies = await listCopies(deps.disk, layout);
     // Nothing records where a snapshot file was restored before, so only the clock leads above those revisions.
-    const seen = options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs()) : 0);
+    const seen = options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs(), 0) - revisionGap : 0);
     const earlierRevision = Math.max(await readEarlierRevision(deps, layout), seen);
     return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
   }

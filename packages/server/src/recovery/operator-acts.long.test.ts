@@ -186,12 +186,12 @@ test('a second restore of a backup repeats no revision if only the separate log 
   const machine = new Machine('--wal-dir=/log');
   await machine.run((client) => client.put([['key', 'value']]));
   await machine.write('/backup.db', await savedSnapshot(machine));
-  let least = clockRevision(Date.now());
+  let least = clockRevision(Date.now(), 0);
   for (let round = 0; round < 2; round++) {
     await machine.recover({ keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } });
     const { revision } = await machine.read();
-    assert.ok(revision >= least + billion, `revision ${revision} is not far above ${least}`);
-    least = revision;
+    assert.ok(revision >= least, `revision ${revision} is below ${least}`);
+    least = revision + billion;
     await machine.disk.removeAll('/data');
   }
 });
