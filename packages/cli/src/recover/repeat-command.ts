@@ -19,7 +19,11 @@ export function repeatCommand(
     .map(({ name, kind }) =>
       kind === 'bool' && flags.isOn(name) ? `--${name}` : `--${name}=${shellWord(flags.text(name))}`,
     );
-  return ['quorate recover', ...words, ...kept, ...args.map(shellWord)].join(' ');
+  const settings = args.map((word) => {
+    const [name = ''] = /^--[\w-]+=/.exec(word) ?? [];
+    return name + shellWord(word.slice(name.length));
+  });
+  return ['quorate recover', ...words, ...kept, ...settings].join(' ');
 }
 
 /** Returns the lines that offer each choice as a command. */

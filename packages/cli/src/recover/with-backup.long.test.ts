@@ -45,7 +45,7 @@ async function prepare() {
     await member.stop();
     return { value, revision };
   }
-  return { backup, recover, read };
+  return { backup, dataDir, recover, read };
 }
 
 test('one command restores a revision, and only a plan that runs is recorded in the backup', async () => {
@@ -74,4 +74,15 @@ test('the command accepts a loss only after the answer that there is no backup',
   assert.match(stopped, /\n\s+quorate recover --backup=LOCATION --salvage --data-dir=.*exit 1$/s);
   assert.doesNotMatch(stopped, /secret/);
   assert.match(await recover(flags, 'n\ny\n'), /continuous backup\? .*Done\..*exit 0$/s);
+});
+
+test('an earlier recovery without a record does not make the comparison ask for a timeline', async () => {
+  const { backup, dataDir, recover } = await prepare();
+  assert.match(await recover(['--salvage', '--yes']), /exit 0$/);
+  const member = await startQuorate({ dataDir });
+  const job = await startBackup({ client: member.client(), to: backup });
+  await job.flush();
+  await job.stop();
+  await member.stop();
+  assert.match(await recover([`--backup=${backup}`, '--dry-run']), /The backup in .*Nothing to recover.*exit 0$/s);
 });

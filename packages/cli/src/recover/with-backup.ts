@@ -1,8 +1,10 @@
 import {
+  bumpStep,
   loadRestores,
   loadTimelines,
   recordRestore,
   restoreOf,
+  Succession,
   spanOf,
   withPlan,
   writeDatabase,
@@ -37,8 +39,8 @@ export function withBackup(
     use({
       name: location,
       highestRevision: await readHighestRevision(source),
-      write: (path) =>
-        writeMoment(invocation, source, path).catch((error: unknown) => {
+      write: (path, isCompared) =>
+        writeMoment(invocation, source, path, isCompared).catch((error: unknown) => {
           if (isChosen || !(error instanceof ExitError) || !hasCode(error.cause, 'backup/choice')) throw error;
           const other = `For the data of the member alone:\n  ${repeatCommand(invocation, ['--without-backup'])}`;
           throw new ExitError(error.exitCode, `${error.message}\n\n${other}`, { cause: error.cause });
@@ -58,8 +60,19 @@ async function readHighestRevision(source: Source): Promise<number> {
   return Math.max(...saved, ...restored);
 }
 
-async function writeMoment(invocation: Invocation, source: Source, path: string): Promise<BackupMoment> {
+/**
+ * Returns the latest timeline if a restore or a recovery has begun it, also without a record. No cluster that has
+ * started empty has such revisions, so the earlier histories were given up on purpose.
+ */
+async function findRestoredTimeline(source: Source): Promise<string | undefined> {
+  const [only, rival] = new Succession(await loadTimelines(source, undefined)).latest;
+  return only !== undefined && rival === undefined && spanOf(only).firstRevision >= bumpStep ? only.id : undefined;
+}
+
+async function writeMoment(invocation: Invocation, source: Source, path: string, isCompared: boolean): Promise<BackupMoment> {
   const { flags } = invocation;
+  const restored = isCompared && !flags.isSet('timeline') ? await findRestoredTimeline(source) : undefined;
+  if (restored !== undefined) flags.set('timeline', restored);
   const omitted = momentFlags.map(({ name }) => name);
   const caller = { command: repeatCommand(invocation, [], omitted), cluster: [], member: '', isTentative: true };
   const chosen = await chooseRestore(source, flags, caller);

@@ -98,8 +98,8 @@ export interface DirectoryPaths {
 /** A continuous backup, with the moment that the operator has chosen, or else with its last moment. */
 export interface ContinuousBackup {
   readonly name: string;
-  /** Writes the database of the moment. */
-  write(path: string): Promise<BackupMoment>;
+  /** Writes the database of the moment. With `isCompared`, the caller proves that it has the member's history. */
+  write(path: string, isCompared: boolean): Promise<BackupMoment>;
   /** Writes the keys of a revision. Returns false if the timeline lacks that revision. */
   writeRevision(timeline: string, revision: number, path: string): Promise<boolean>;
 }
@@ -354,7 +354,7 @@ export class MemberRecovery {
     const path = `${staged.root}/backup.db`;
     try {
       await touchDirectory(disk, staged.root);
-      const moment = await backup.write(path);
+      const moment = await backup.write(path, true);
       const result = await salvage(deps, repair, [...inputs, { kind: 'backup', path, name: backup.name }], staged);
       this.salvagedMoment = { ...moment, hasNewerUsers: await hasNewerUsers(deps, repair, path, staged.database) };
       return result;
@@ -370,7 +370,7 @@ export class MemberRecovery {
     const layout = await this.makeStaging();
     await touchDirectory(deps.disk, layout.snap, 'member');
     const path = layout.database;
-    const moment = await backup.write(path);
+    const moment = await backup.write(path, compared !== undefined);
     // An interrupted recovery continues with this file, also after a loss of power.
     for (const directory of [layout.snap, layout.member, layout.root, parentOf(deps.disk, layout.root)])
       await deps.disk.syncDirectory(directory);
