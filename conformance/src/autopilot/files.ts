@@ -60,13 +60,18 @@ export async function recoverAndStart(machine: Machine, ...flags: readonly strin
 export const followAdvice = (machine: Machine, advice: string): Promise<string> =>
   recoverAndStart(machine, ...advisedFlags(advice));
 
-/** Follows an advice whose command asks for a choice, and repeats the command with the flag that has this effect. */
+/**
+ * Follows an advice whose command asks for a choice, and repeats the command with the flag that has this effect.
+ * @param stopped the members that must stop before that choice
+ */
 export async function followChoice(
   machine: Machine,
   advice: string,
   effect: 'continues with that directory' | 'joins that cluster',
+  stopped: readonly Machine[] = [],
 ): Promise<string> {
   await machine.stop();
   const { stdout } = await machine.tryRecover(['--yes', ...advisedFlags(advice)]);
+  await Promise.all(stopped.map((other) => other.stop()));
   return recoverAndStart(machine, new RegExp(`(--keep=\\S+) ${effect}`).exec(stdout)?.[1] ?? assert.fail(stdout));
 }

@@ -127,7 +127,7 @@ async function chooseOwnHistory(site: Site): Promise<void> {
   const [first, ...others] = machines;
   await bootWithoutVolumes(machines);
   await remount(first);
-  const next = await followChoice(first, await expectOtherHistory(first), 'continues with that directory');
+  const next = await followChoice(first, await expectOtherHistory(first), 'continues with that directory', others);
   assert.equal(await first.get('key'), 'real');
   for (const machine of others) {
     await followAdvice(machine, next);
@@ -193,9 +193,7 @@ async function outvotedByOldImages(site: Site, elections = 0): Promise<void> {
   newest.start();
   const advice = await newest.expectLog(/changes nothing|moves the files/);
   assert.match(advice, /has writes that the others lack/);
-  // The new cluster does not list the other members, which stop when they learn that.
-  for (const machine of others) void machine.child.expectExit();
-  await followChoice(newest, advice, 'continues with that directory');
+  await followChoice(newest, advice, 'continues with that directory', others);
   assert.equal(await newest.get('key'), 'real');
 }
 

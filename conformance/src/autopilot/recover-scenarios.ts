@@ -3,8 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ServerKind } from '@quorate/harness';
+import { waitFor } from '../support/wait-for.ts';
 import { damageFiles, walOf } from './files.ts';
-import type { Machine } from './machine.ts';
+import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import {
   ctl,
@@ -211,6 +212,8 @@ async function keepOwnHistory(site: Site, setup: Setup): Promise<void> {
   await first.stop();
   putAway(first, '.volume', { back: true });
   await expectRefusal(first, /two histories.*--keep=\S+m1 continues.*--keep=http\S+ joins/s);
+  await expectRefusal(first, /would make a second cluster. Stop m\d and m\d first/, `--keep=${first.dataDir}`);
+  await stopAll(machines.slice(1));
   await recoverAndStart(first, `--keep=${first.dataDir}`);
   await follow(machines, 'real');
 }
@@ -238,6 +241,7 @@ async function keepOtherDirectory(site: Site, setup: Setup): Promise<void> {
     .map((path) => `${path}.volume`)
     .join('+');
   await expectRefusal(first, /m1\.volume:\n +state +complete.*Choose the copy/s, `--compare=${volume}`);
+  await stopAll(machines.slice(1));
   await recoverAndStart(first, `--keep=${volume}`);
   await follow(machines, 'real');
 }
@@ -266,7 +270,7 @@ async function restoreBackup(site: Site, setup: Setup): Promise<void> {
   await killAll(machines);
   await recoverAndStart(first, `--keep=${file}`);
   await first.expectLog(/alone in its cluster/);
-  assert.ok(((await first.status())?.revision ?? 0) > 1e9);
+  assert.ok((await waitFor('the status', TIMEOUT_MS, () => first.status())).revision > 1e9);
   if (!setup.hasAutopilot) {
     putAway(second, '.lost');
     second.startToFail();

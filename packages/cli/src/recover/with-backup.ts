@@ -69,7 +69,12 @@ async function findRestoredTimeline(source: Source): Promise<string | undefined>
   return only !== undefined && rival === undefined && spanOf(only).firstRevision >= bumpStep ? only.id : undefined;
 }
 
-async function writeMoment(invocation: Invocation, source: Source, path: string, isCompared: boolean): Promise<BackupMoment> {
+async function writeMoment(
+  invocation: Invocation,
+  source: Source,
+  path: string,
+  isCompared: boolean,
+): Promise<BackupMoment> {
   const { flags } = invocation;
   const restored = isCompared && !flags.isSet('timeline') ? await findRestoredTimeline(source) : undefined;
   if (restored !== undefined) flags.set('timeline', restored);

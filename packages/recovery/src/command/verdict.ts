@@ -71,8 +71,9 @@ export function askForChoice({ own, compared, earlierCopies, others }: Findings,
   const copies = [own, ...compared].filter(({ contents }) => contents.database !== undefined || contents.hasWholeLog);
   const paths = [...copies.map(({ layout }) => layout.root), ...(own.state.kind === 'incomplete' ? earlierCopies : [])];
   const clusters = withData(others).filter((one, i, all) => all.findIndex((each) => isSameCluster(one, each)) === i);
+  const first = withData(others).some(({ hasMajority }) => hasMajority) ? '; stop the other members first' : '';
   const choices = [
-    ...paths.map((path) => `${keepFlag(path)} continues with that directory`),
+    ...paths.map((path) => `${keepFlag(path)} continues with that directory${first}`),
     ...clusters.map(
       ({ url, revision }) => `${keepFlag(url)} joins that cluster${revision === 1 ? ', which has no keys' : ''}`,
     ),

@@ -208,6 +208,9 @@ test('a salvage stops if it would bring back older users than the backup has', a
   for (const story of [enableAuth, inTurn(enableAuth, puts('later'))]) {
     const machine = await withoutMajority();
     const backup = await backupOf(machine, await after(story));
-    assert.match(await verdictOf(machine, { backup, salvages: true }), /^The salvage cannot use the backup's newer users/);
+    assert.match(
+      await verdictOf(machine, { backup, salvages: true }),
+      /^The salvage cannot use the backup's newer users/,
+    );
   }
 });

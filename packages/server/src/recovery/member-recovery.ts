@@ -46,8 +46,8 @@ import {
   readSavedSnapshot,
   removeStagings,
   repairFindingsOf,
-  type SavedState,
   revisionGap,
+  type SavedState,
   salvage,
   salvageReportPath,
   sizeOf,
@@ -468,7 +468,8 @@ export class MemberRecovery {
     else choice = keep;
     const copies = await listCopies(deps.disk, layout);
     // Nothing records where a snapshot file was restored before, so only the clock leads above those revisions.
-    const seen = options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs(), 0) - revisionGap : 0);
+    const seen =
+      options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs(), 0) - revisionGap : 0);
     const earlierRevision = Math.max(await readEarlierRevision(deps, layout), seen);
     return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
   }
