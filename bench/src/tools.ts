@@ -77,6 +77,7 @@ async function saveAndRestore(samples: ProcessSamples, server: Server, kind: Ser
       'snapshot',
       'restore',
       file,
+      '--bump-revision=0',
       `--data-dir=${dataDir}`,
     ]),
   );

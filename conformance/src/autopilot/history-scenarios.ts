@@ -87,7 +87,15 @@ async function mountOneByOne(machines: Three): Promise<void> {
 async function restore(machine: Machine, machines: Three, file: string): Promise<void> {
   await machine.stop();
   machine.removeData();
-  const { exit, stderr } = await tryTool('etcdutl', 'snapshot', 'restore', file, ...restoreFlags(machine, machines));
+  // Without a bump, the restored member has the ids of the old cluster.
+  const { exit, stderr } = await tryTool(
+    'etcdutl',
+    'snapshot',
+    'restore',
+    file,
+    '--bump-revision=0',
+    ...restoreFlags(machine, machines),
+  );
   assert.equal(exit, 0, stderr);
   machine.start();
 }

@@ -251,7 +251,8 @@ async function undoRestoreOfOne(site: Site, setup: Setup): Promise<void> {
   await first.stop();
   putAway(first, '.before');
   const wal = first.hasConfigFile ? [`--wal-dir=${walOf(first)}`] : [];
-  await tryTool('etcdutl', 'snapshot', 'restore', file, ...restoreFlags(first, machines), ...wal);
+  // Without a bump, the restored member has the ids of the old cluster.
+  await tryTool('etcdutl', 'snapshot', 'restore', file, '--bump-revision=0', ...restoreFlags(first, machines), ...wal);
   await expectRefusal(first, /state +restored.*the data from before the restore/s);
   await recoverAndStart(first, `--keep=${second.peerUrl}`);
   await expectValue(machines, 'later');

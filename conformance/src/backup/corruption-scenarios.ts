@@ -94,7 +94,7 @@ async function reportAlarm(site: BackupSite): Promise<void> {
       httpStatus: health?.httpStatus,
       namesAlarm: health?.problem?.includes('CORRUPT') === true,
       newFiles: snapshotsAndHashes(site).filter((path) => !goodFiles.includes(path)).length,
-      content: await site.target.exportLastChoice('key'),
+      content: await site.target.export('key'),
     },
     { httpStatus: 503, namesAlarm: true, newFiles: 0, content: { key: value } },
   );

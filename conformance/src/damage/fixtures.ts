@@ -79,6 +79,7 @@ async function restore(from: LaunchOptions): Promise<LaunchOptions> {
     ...(tool.found ? tool.args : []),
     ...['snapshot', 'restore', join(from.dataDir, 'member/snap/db'), '--skip-hash-check', `--data-dir=${dataDir}`],
     ...['--name=node1', `--initial-advertise-peer-urls=${peer}`, `--initial-cluster=node1=${peer}`],
+    '--bump-revision=0',
   ]);
   assert.equal(exit, 0, stderr);
   return { ...from, dataDir };

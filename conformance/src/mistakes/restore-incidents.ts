@@ -139,6 +139,22 @@ async function restoreDatabaseAfterKill(site: BackupSite): Promise<void> {
   for (let i = 1; i <= 20; i++) assert.equal(await restored.get(`key${i}`), 'acknowledged');
 }
 
+async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
+  const cluster = await site.startThree();
+  const [first, second] = cluster;
+  const file = join(site.directory, 'snapshot.db');
+  await succeed(site, `quorate ctl --endpoints=${first.endpoint} snapshot save ${file}`);
+  await write(first, 'later');
+  await replaceVolume(first);
+  await succeed(site, snapshotRestore(file, first, cluster));
+  first.start();
+  await first.expectLog(/cluster ID mismatch/);
+  await first.stop();
+  await first.recover(`--keep=${second.peerUrl}`);
+  await startAll([first]);
+  assert.equal(await first.get('key'), 'later');
+}
+
 const incidents: readonly BackupScenario[] = [
   { name: 'restore: a member has started empty', quickWith: 'quorate', run: restoreAfterEmptyStart },
   { name: 'restore: an administrator was deleted after the moment', run: restoreBeforeDeletedUser },
@@ -149,5 +165,6 @@ const incidents: readonly BackupScenario[] = [
 /** Follows the manual's commands in situations in which a restore could give a wrong result. */
 export function runRestoreIncidents(options: Options, report: Report): Promise<void> {
   const newSite = () => new BackupSite(scratchDir('mistakes'));
-  return runScenarios(incidents.flatMap(withEachServer), { options, report, newSite, concurrency: 2 });
+  const alone = { name: 'restore: a single restored member stays out, and can rejoin', run: restoreOnlyOneMember };
+  return runScenarios([...incidents.flatMap(withEachServer), alone], { options, report, newSite, concurrency: 2 });
 }

@@ -196,7 +196,8 @@ async function restoreOneMember(cluster: Cluster): Promise<void> {
     `--initial-advertise-peer-urls=${peerUrl}`,
     ...clusterFlags,
   ];
-  await runTool('etcdutl', 'snapshot', 'restore', `${dataDir}.db`, ...flags);
+  // Without a bump, the restored member has the ids of the old cluster.
+  await runTool('etcdutl', 'snapshot', 'restore', `${dataDir}.db`, '--bump-revision=0', ...flags);
   // A new leader does not know how long the log of the member was.
   for (const leader of [second, third]) await cluster.moveLeader(leader);
   member.start();

@@ -81,7 +81,8 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
 
 /**
  * Completes the copied database with its log, and chooses the bump.
- * @returns also a text for the cluster's token, so that members with different states reject each other
+ * @returns also a text for the cluster's token, so that members with different states reject each other. etcd
+ * members would otherwise form one cluster with members that etcd's tool has restored without a bump
  */
 async function settle(deps: NewMemberDeps, flags: FlagValues, path: string, ownLog: OwnLog | undefined) {
   const lastIndex = ownLog?.hasLaterWrites === true ? await applyLogToCopy(deps, ownLog, path) : undefined;
