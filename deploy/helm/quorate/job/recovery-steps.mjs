@@ -80,7 +80,7 @@ function withAccess({ metadata, spec }, reader) {
 /**
  * @typedef {object} Options
  * @property {import('./recovery-request.mjs').Request} request
- * @property {{ location: string, isEncrypted: boolean }} [backup] is missing if the recovery uses no backup
+ * @property {{ location: string, isEncrypted: boolean } | undefined} [backup] is missing if the recovery uses no backup
  * @property {any} [reader] the pod that can read the backup
  */
 
