@@ -87,7 +87,15 @@ async function mountOneByOne(machines: Three): Promise<void> {
 async function restore(machine: Machine, machines: Three, file: string): Promise<void> {
   await machine.stop();
   machine.removeData();
-  const { exit, stderr } = await tryTool('etcdutl', 'snapshot', 'restore', file, ...restoreFlags(machine, machines));
+  // Without a bump, the restored member has the ids of the old cluster.
+  const { exit, stderr } = await tryTool(
+    'etcdutl',
+    'snapshot',
+    'restore',
+    file,
+    '--bump-revision=0',
+    ...restoreFlags(machine, machines),
+  );
   assert.equal(exit, 0, stderr);
   machine.start();
 }
@@ -127,7 +135,7 @@ async function chooseOwnHistory(site: Site): Promise<void> {
   const [first, ...others] = machines;
   await bootWithoutVolumes(machines);
   await remount(first);
-  const next = await followChoice(first, await expectOtherHistory(first), 'continues with that directory');
+  const next = await followChoice(first, await expectOtherHistory(first), 'continues with that directory', others);
   assert.equal(await first.get('key'), 'real');
   for (const machine of others) {
     await followAdvice(machine, next);
@@ -193,9 +201,7 @@ async function outvotedByOldImages(site: Site, elections = 0): Promise<void> {
   newest.start();
   const advice = await newest.expectLog(/changes nothing|moves the files/);
   assert.match(advice, /has writes that the others lack/);
-  // The new cluster does not list the other members, which stop when they learn that.
-  for (const machine of others) void machine.child.expectExit();
-  await followChoice(newest, advice, 'continues with that directory');
+  await followChoice(newest, advice, 'continues with that directory', others);
   assert.equal(await newest.get('key'), 'real');
 }
 

@@ -3,8 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ServerKind } from '@quorate/harness';
+import { waitFor } from '../support/wait-for.ts';
 import { damageFiles, walOf } from './files.ts';
-import type { Machine } from './machine.ts';
+import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import {
   ctl,
@@ -211,6 +212,8 @@ async function keepOwnHistory(site: Site, setup: Setup): Promise<void> {
   await first.stop();
   putAway(first, '.volume', { back: true });
   await expectRefusal(first, /two histories.*--keep=\S+m1 continues.*--keep=http\S+ joins/s);
+  await expectRefusal(first, /would make a second cluster. Stop m\d and m\d first/, `--keep=${first.dataDir}`);
+  await stopAll(machines.slice(1));
   await recoverAndStart(first, `--keep=${first.dataDir}`);
   await follow(machines, 'real');
 }
@@ -238,6 +241,7 @@ async function keepOtherDirectory(site: Site, setup: Setup): Promise<void> {
     .map((path) => `${path}.volume`)
     .join('+');
   await expectRefusal(first, /m1\.volume:\n +state +complete.*Choose the copy/s, `--compare=${volume}`);
+  await stopAll(machines.slice(1));
   await recoverAndStart(first, `--keep=${volume}`);
   await follow(machines, 'real');
 }
@@ -251,7 +255,8 @@ async function undoRestoreOfOne(site: Site, setup: Setup): Promise<void> {
   await first.stop();
   putAway(first, '.before');
   const wal = first.hasConfigFile ? [`--wal-dir=${walOf(first)}`] : [];
-  await tryTool('etcdutl', 'snapshot', 'restore', file, ...restoreFlags(first, machines), ...wal);
+  // Without a bump, the restored member has the ids of the old cluster.
+  await tryTool('etcdutl', 'snapshot', 'restore', file, '--bump-revision=0', ...restoreFlags(first, machines), ...wal);
   await expectRefusal(first, /state +restored.*the data from before the restore/s);
   await recoverAndStart(first, `--keep=${second.peerUrl}`);
   await expectValue(machines, 'later');
@@ -266,7 +271,7 @@ async function restoreBackup(site: Site, setup: Setup): Promise<void> {
   await killAll(machines);
   await recoverAndStart(first, `--keep=${file}`);
   await first.expectLog(/alone in its cluster/);
-  assert.ok(((await first.status())?.revision ?? 0) > 1e9);
+  assert.ok((await waitFor('the status', TIMEOUT_MS, () => first.status())).revision > 1e9);
   if (!setup.hasAutopilot) {
     putAway(second, '.lost');
     second.startToFail();

@@ -1,17 +1,21 @@
 export { type Changed, canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
+export { compareWithBackup, hasNewerUsers } from './command/compare-backup.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export {
+  type BackupMoment,
   type Choice,
   type Copy,
   damageOf,
   type Findings,
   memberAt,
   type OtherMember,
+  ownerOf,
   repairFindingsOf,
+  type SavedState,
 } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
 export { type FilesSummary, summarizeFiles } from './command/summarize-files.ts';
-export type { Plan, Verdict } from './command/verdict.ts';
+export { type Plan, type Verdict, withRevision } from './command/verdict.ts';
 export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
@@ -68,10 +72,18 @@ export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-lo
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
 export type { Permissions, RepairFindings, RepairPlan } from './plan/plan-repair.ts';
+export { clockRevision, revisionGap } from './plan/revision-jump.ts';
 export { readEarlierRevision } from './plan/try-salvage.ts';
 export { driveRepair } from './repair/drive-repair.ts';
 export type { RepairConfig } from './repair-config.ts';
-export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
+export {
+  type NewMember,
+  type NewMemberDeps,
+  readLastRevision,
+  startLog,
+  writeMembership,
+} from './restore/new-member.ts';
+export { applyOwnLog, findOwnLog, type OwnLog } from './restore/own-log.ts';
 export { raiseRevision } from './restore/raise-revision.ts';
 export {
   type CreateOptions,

@@ -36,12 +36,15 @@ export { Member } from './member/member.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export {
+  type ContinuousBackup,
   type DirectoryPaths,
   MemberRecovery,
   type MemberRecoveryDeps,
   type MemberRecoveryOptions,
 } from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
+/** @internal */
+export { applyLogToCopy } from './start/apply-log-to-copy.ts';
 export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 /** @internal */

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
 import { BucketId } from '@quorate/storage';
+import { bumpStep } from '../catalog/histories.ts';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
@@ -10,7 +11,7 @@ import { FakeCluster } from '../testing/fake-cluster.ts';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
 import { loadTimelines, withPlan } from './plan.ts';
 import { withKeys } from './read-keys.ts';
-import { bumpStep, loadRestores, recordRestore, restoreOf } from './restore-records.ts';
+import { loadRestores, recordRestore, restoreOf } from './restore-records.ts';
 import { verify } from './verify.ts';
 import { compactDatabase, withStore } from './with-store.ts';
 import { writeDatabase } from './write-database.ts';
@@ -95,11 +96,11 @@ test('a target without a backup is named, with a hint if it is a timeline', asyn
   await assert.rejects(load('/backup/20261226T045127Z-ab-0000000f'), /this is a timeline/);
 });
 
-test('a restore does without a damaged snapshot, and warns of the other users', async (t) => {
+test('a restore does without a damaged snapshot', async (t) => {
   const { setup, damage } = await savedCluster(t);
   damage(setup.names('snapshots')[1]);
   assert.deepEqual(await setup.keysAt(), ['a=8']);
-  assert.match(setup.warnings.join('\n'), /^.* its checksum is wrong .*\n.* has other users or roles \S+$/);
+  assert.match(setup.warnings.join('\n'), /^.* its checksum is wrong .*$/);
   assert.deepEqual(await verdictsOf(setup), ['2-5 5', '5-8 is damaged: its checksum is wrong']);
   damage(setup.names('snapshots')[0]);
   await assert.rejects(setup.keysAt(), /cannot be restored: the backup has no usable snapshot/);
