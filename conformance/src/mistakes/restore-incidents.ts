@@ -5,7 +5,7 @@ import { type RunResult, run, scratchDir } from '@quorate/harness';
 import { shellWord } from '@quorate/text-formats';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import { runScenarios } from '../autopilot/run-scenarios.ts';
-import { killAll, restoreFlags, startAll, timingFlags } from '../autopilot/site.ts';
+import { killAll, restoreFlags, startAll, timingFlags, whenWhole } from '../autopilot/site.ts';
 import { BackupSite } from '../backup/backup-site.ts';
 import { startEmpty, startRestored } from '../backup/new-history.ts';
 import { nextTimeline, save } from '../backup/progress.ts';
@@ -151,7 +151,8 @@ async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
   await first.expectLog(/cluster ID mismatch/);
   await first.stop();
   await first.recover(`--keep=${second.peerUrl}`);
-  await startAll([first]);
+  first.start();
+  await whenWhole(cluster);
   assert.equal(await first.get('key'), 'later');
 }
 
