@@ -291,6 +291,17 @@ groups:
           description: Prometheus gets no metrics from a backup job of {{ $labels.job }}. Start the job, and read its log.
           runbook: docs/backup.md#run-the-job
 
+      - alert: QuorateBackupUnchecked
+        expr: quorate_backup_check_failed == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Nothing shows that the backup can be restored.
+          description: >-
+            The backup job {{ $labels.instance }} cannot read its files back from the target, and may therefore
+            delete no old snapshots. Its log and its path /health give the reason.
+          runbook: docs/backup.md#check-the-backup
+
       - alert: QuorateBackupIncomplete
         expr: quorate_backup_losses > 0
         for: 10m
@@ -298,6 +309,6 @@ groups:
         annotations:
           summary: Earlier moments of the backup cannot be restored.
           description: >-
-            The backup of {{ $labels.instance }} has {{ $value }} missing or unreadable part(s). Run
+            The backup of {{ $labels.instance }} has {{ $value }} missing or damaged part(s). Run
             "quorate backup verify --all", and find out what deletes or damages the files.
           runbook: docs/backup.md#check-the-backup

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { errorReply, MockS3 } from '@quorate/backup/testing';
 import { connect } from '@quorate/client';
 import { freePort, SmallVolume, sleep, slowDisk, waitUntil } from '@quorate/harness';
 import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files.ts';
@@ -7,6 +8,7 @@ import { commonInstance } from '../autopilot/history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
 import { ctl, idOf, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { Target } from '../backup/target.ts';
 import { initialCluster } from '../support/member-group.ts';
 import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
@@ -334,6 +336,22 @@ const backups: readonly Scenario<WatchedSite>[] = [
       const jobs = { 'quorate-backup': [`127.0.0.1:${await freePort()}`] };
       await site.expectAlert('QuorateBackupDown', { job: 'quorate-backup' }, () => site.prometheus.setJobs(jobs));
       await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a backup job may not read its snapshots',
+    async run(site) {
+      const s3 = await new MockS3().start();
+      const denied = errorReply(403, 'AccessDenied');
+      s3.inject('GetObject', (serve, { key }) => (key.includes('/snapshots/') ? denied : serve()), 10_000);
+      try {
+        const target = new Target('s3://bucket', s3.env);
+        await site.watch(await site.startJob(await site.startSingle(), [], { target }));
+        await site.expectAlert('QuorateBackupUnchecked', { job: 'saver' });
+        await site.expectNoOthers();
+      } finally {
+        s3.stop();
+      }
     },
   },
   {

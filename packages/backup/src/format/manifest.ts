@@ -36,6 +36,8 @@ export interface SnapshotEntry extends SnapshotPlace {
   readonly members: readonly string[];
   /** The id of the span whose users the snapshot has. */
   readonly span?: string | undefined;
+  /** The CRC-32C of the stored bytes, which a job can check without the secret key. Earlier releases wrote none. */
+  readonly checksum?: number | undefined;
 }
 
 /** Holds what the file names of a timeline cannot. Jobs only add to it, so manifests merge in any order. */
@@ -53,6 +55,8 @@ export interface Manifest {
   readonly diverged: readonly { readonly job: string; readonly after: number }[];
   /** The manifests of earlier releases have no spans. */
   readonly users: readonly UsersSpan[];
+  /** A job has read these files back, and has found them damaged. The field is missing if there are none. */
+  readonly damaged?: readonly string[] | undefined;
 }
 
 export const emptyManifest: Manifest = {
@@ -81,6 +85,7 @@ function union<Entry>(
 
 export function mergeManifests(a: Manifest, change: Partial<Manifest>): Manifest {
   const b = { ...emptyManifest, ...change };
+  const damaged = [...new Set([...(a.damaged ?? []), ...(b.damaged ?? [])])].sort();
   return {
     instance: a.instance ?? b.instance,
     isEncrypted: a.isEncrypted || b.isEncrypted,
@@ -106,6 +111,7 @@ export function mergeManifests(a: Manifest, change: Partial<Manifest>): Manifest
       (x, y) => x.after - y.after,
     ),
     users: union([...a.users, ...b.users], ({ id }) => id, latestSpanFirst),
+    ...(damaged.length > 0 && { damaged }),
   };
 }
 

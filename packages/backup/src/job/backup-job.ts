@@ -1,6 +1,5 @@
 import { assert, backoffMs, hasCode, unreachable } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
-import { loadCatalog } from '../catalog/load-catalog.ts';
 import { Succession } from '../catalog/succession.ts';
 import { WallClock } from './clocks.ts';
 import { ClusterReads, isDenied } from './cluster-reads.ts';
@@ -9,6 +8,7 @@ import type { JobContext, JobDeps, JobOptions } from './contract.ts';
 import { findStart, logTimelineEnd, type Previous } from './find-start.ts';
 import { type BackupStatus, type Progress, statusOf, unsavedUsers } from './health.ts';
 import { JobReport } from './job-report.ts';
+import { loadCheckedCatalog } from './load-checked-catalog.ts';
 import { OpenTimeline, reportClusterError } from './open-timeline.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
 import { Scope } from './scope.ts';
@@ -240,7 +240,7 @@ export class BackupJob {
     // A cluster may be away for long, so each attempt lists the target again.
     const start = await this.retry('cluster', async () => {
       await new ClusterReads(deps, scope.signal).head();
-      const succession = new Succession(await this.retry('changes', () => loadCatalog(store)));
+      const succession = new Succession(await this.retry('changes', () => loadCheckedCatalog(store)));
       return findStart(deps, options, { succession, previous, scope });
     });
     this.requireRunning();

@@ -57,6 +57,8 @@ export const jobTiming = {
   confirmMs: 250,
   /** It lists the target at least this often, for the retention and for missing files. */
   listMs: 30_000,
+  /** It reads the files of the latest moment back this often, unless they are very large. */
+  checkMs: 3_600_000,
   /** It repeats a failed step after this time, and then ever more slowly. */
   retryMs: 200,
   /** Behind a proxy, the job proves the history again when a probe takes this long. */

@@ -27,6 +27,8 @@ export interface Progress {
   readonly timeline: string;
   /** It is 0 if a restore would fail, or would use a snapshot that the job does not trust. */
   readonly revision: number;
+  /** The latest moment needs a damaged file, and no new snapshot has replaced it yet. */
+  readonly isDamaged?: boolean;
   /** All changes of keys before this time are saved. */
   readonly keysMs: number;
   /** The saved users and roles were still those of the cluster at this time. */
@@ -53,12 +55,13 @@ export function statusOf(progress: Progress, conditions: Conditions): BackupStat
   const { nowMs, intervalMs, problems } = conditions;
   const lagMs = Math.max(0, Math.round(nowMs - keysMs));
   const defects = [
+    progress.isDamaged && 'a file of the backup is damaged, and the next snapshot is not complete',
     revision === 0 && 'the first snapshot is not complete',
     lagMs > lagMsMax + intervalMs && 'the job is behind: the cluster or the target is slow',
     nowMs - Math.max(usersMs, throttledMs) > usersLagMsMax && unsavedUsers,
   ];
   const failure = vitalSteps.map((step) => problems.get(step)?.text).find(Boolean);
-  const defect = defects.find(Boolean);
+  const defect = defects.find(Boolean) || undefined;
   const delay = nowMs - usersMs > usersLagMsMax ? `${unsavedUsers}, because they change too often` : undefined;
   const problem = failure ?? [...problems.values()][0]?.text ?? defect ?? delay;
   const healthy = failure === undefined && defect === undefined;

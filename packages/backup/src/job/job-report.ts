@@ -11,6 +11,7 @@ const steps = {
   users: 'cannot read the users and roles',
   hash: 'cannot save a hash',
   merge: 'cannot merge segments',
+  check: 'cannot read the backup back',
   retention: 'cannot list or prune the target',
 } as const;
 
@@ -32,6 +33,8 @@ export class JobReport {
     for (const step of Object.keys(steps)) this.failures(step).add(0);
     this.timelines().add(0);
     this.foundLosses(0);
+    this.damagedFiles().add(0);
+    this.lastCheck(0);
   }
 
   /** The steps whose last attempt has failed, with the reasons. */
@@ -96,15 +99,36 @@ export class JobReport {
     );
   }
 
+  foundDamage(error: unknown): void {
+    this.deps.logger.error('a file of the backup is damaged; see `quorate backup verify --all`', {
+      error: messageOf(error),
+    });
+    this.damagedFiles().add(1);
+  }
+
+  checked(): void {
+    this.lastCheck(this.deps.clock.wallMs() / 1000);
+  }
+
   /** Sets the gauges that depend on the time. */
   showStatus(healthy: boolean, savedRevision: number, lagSeconds: number): void {
     this.gauge('healthy', '1 if the backup has all changes except those of the last few seconds.', Number(healthy));
+    this.gauge('check_failed', '1 if the job cannot read its files back.', Number(this.current.has('check')));
     this.gauge('saved_revision', 'The last revision that can be restored.', savedRevision);
     this.gauge('lag_seconds', 'All changes that are older than this number of seconds are saved.', lagSeconds);
   }
 
   private gauge(name: string, help: string, value: number): void {
     this.deps.metrics.gauge(`quorate_backup_${name}`, help).set(value);
+  }
+
+  private lastCheck(seconds: number): void {
+    const help = 'The time at which the job last read its newest snapshot back and found it intact, or 0.';
+    this.gauge('last_check_timestamp_seconds', help, seconds);
+  }
+
+  private damagedFiles() {
+    return this.deps.metrics.counter('quorate_backup_damaged_files_total', 'Files that the job has found damaged.');
   }
 
   private failures(step: string) {

@@ -59,6 +59,8 @@ export class ManifestKeeper {
     // revision.
     const kept = all.snapshots.filter((one) => stored.has(one.name) || comparePlaces(one, all.keptFrom) >= 0);
     const files = kept.map((entry) => ({ ...parseSnapshot(entry), span: entry.span }));
+    const isStored = (name: string) => stored.has(name) || listed.stored.segments.some((file) => file.name === name);
+    const damaged = all.damaged?.filter(isStored);
     const content = {
       ...all,
       snapshots: kept,
@@ -66,6 +68,7 @@ export class ManifestKeeper {
         (span) => span.until.revision >= all.keptFrom.high && files.some((file) => isInSpan(file, span)),
       ),
       predecessors: all.predecessors.filter(({ timeline }) => timelines?.has(timeline) ?? true),
+      damaged: damaged?.length ? damaged : undefined,
     };
     if (before !== undefined && before === this.saved && !areEqual(listed.manifest, before)) this.saved = undefined;
     this.replace(content);

@@ -17,7 +17,7 @@ import { RevisionWatch } from './revision-watch.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
 import type { Scope } from './scope.ts';
 import { type Session, sessionOf } from './session.ts';
-import { SnapshotKeeper } from './snapshot-keeper.ts';
+import { noHashReason, SnapshotKeeper } from './snapshot-keeper.ts';
 import { TargetKeeper } from './target-keeper.ts';
 import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts';
 import { TimelineWriter, type WriterStart } from './timeline-writer.ts';
@@ -87,9 +87,9 @@ export class OpenTimeline {
     manifest.takeListing(listed, undefined);
     manifest.add({ instance: cluster.instance, isEncrypted: deps.encoding.keys !== '', predecessors });
     const files = [...listed.stored.snapshots, ...listed.stored.segments];
-    const periods = periodsOf(timelineOf(id, files, manifest.current));
+    const periods = periodsOf(timelineOf(id, files, manifest.current, new Set(manifest.current.damaged)));
     this.snapshots.takePeriod(periods.findLast(({ lastRevision }) => lastRevision === start.position.revision));
-    if (start.needsSnapshot) this.snapshots.distrustLast();
+    if (start.needsSnapshot) this.snapshots.distrustLast(noHashReason);
     manifest.run().catch(() => {});
   }
 
@@ -97,8 +97,8 @@ export class OpenTimeline {
     const { writer, snapshots } = this;
     if (snapshots.isRestorable) this.keysMs = Math.max(this.keysMs, writer.savedUntilMs);
     const revision = snapshots.isRestorable ? writer.savedRevision : 0;
-    const { usersMs, throttledMs } = snapshots;
-    return { timeline: this.id, revision, keysMs: this.keysMs, usersMs, throttledMs };
+    const { usersMs, throttledMs, isDamaged } = snapshots;
+    return { timeline: this.id, revision, isDamaged, keysMs: this.keysMs, usersMs, throttledMs };
   }
 
   get snapshotProgress(): SnapshotProgress | undefined {

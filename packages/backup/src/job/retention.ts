@@ -27,6 +27,8 @@ export interface RetentionOptions {
   readonly own: Timeline;
   readonly runMs: number;
   readonly retentionMs: number;
+  /** The names of the files that have failed a check. */
+  readonly damaged?: ReadonlySet<string>;
 }
 
 /** What the retention does with one timeline. */
@@ -34,6 +36,8 @@ export interface Pruning {
   readonly timeline: Timeline;
   /** The oldest snapshot that stays, if earlier moments expire. */
   readonly base?: Snapshot | undefined;
+  /** The later timeline of the same history, if the whole timeline expires in its favour. */
+  readonly successor?: Timeline | undefined;
   /** These files hold moments that can no longer be restored afterwards. Snapshots come before their segments. */
   readonly expired: readonly string[];
   /** Other files have the content of these. */
@@ -52,9 +56,9 @@ export const believedPauseMs = (wallMs: number, retentionMs: number): number | u
  * history stays.
  */
 export function planRetention(succession: Succession, options: RetentionOptions): Pruning[] {
-  const { own, runMs } = options;
+  const { own, runMs, damaged } = options;
   const cutoffMs = cutoffOf(options);
-  const base = usableSnapshots(own).findLast((snapshot) => snapshot.runMs <= cutoffMs);
+  const base = usableSnapshots(own, damaged).findLast((snapshot) => snapshot.runMs <= cutoffMs);
   const needless = needlessFiles(own, runMs - replacedMs);
   const ofOwn = {
     timeline: own,
@@ -66,7 +70,7 @@ export function planRetention(succession: Succession, options: RetentionOptions)
   const ofEarlier = succession.predecessorsOf(own).map((entry): Pruning => {
     const timeline = succession.timelines.find(({ id }) => id === entry.timeline) as Timeline;
     const isOver = entry.sinceRunMs <= cutoffMs || runMs - entry.sinceRunMs + entry.pausedMs >= 2 * options.retentionMs;
-    if (isOver) return pruneEnded(timeline, entry, succession);
+    if (isOver) return pruneEnded(timeline, entry, succession, options);
     const isSettled = runMs - entry.sinceRunMs >= replacedMs;
     return { timeline, expired: [], needless: isSettled ? needlessFiles(timeline, Infinity) : [], reason: '' };
   });
@@ -88,13 +92,18 @@ function cutoffOf({ own: { snapshots }, runMs, retentionMs }: RetentionOptions):
   return runMs - retentionMs;
 }
 
-function usableSnapshots(timeline: Timeline): Snapshot[] {
-  return periodsOf(withArchivedFiles(timeline)).flatMap(({ snapshots }) => snapshots);
+export function usableSnapshots(timeline: Timeline, damaged: RetentionOptions['damaged']): Snapshot[] {
+  return periodsOf(withArchivedFiles(timeline, damaged)).flatMap(({ snapshots }) => snapshots);
 }
 
-function pruneEnded(timeline: Timeline, { continuedBy }: Predecessor, { timelines }: Succession): Pruning {
+function pruneEnded(
+  timeline: Timeline,
+  { continuedBy }: Predecessor,
+  { timelines }: Succession,
+  { damaged }: RetentionOptions,
+): Pruning {
   const successor = timelines.find(({ id }) => id === continuedBy);
-  const usable = usableSnapshots(timeline);
+  const usable = usableSnapshots(timeline, damaged);
   if (usable.length > 0 && (successor === undefined || periodsOf(successor).length === 0)) {
     const base = usable.findLast(({ isSuspect }) => !isSuspect) ?? usable[0];
     const reason =
@@ -116,6 +125,7 @@ function pruneEnded(timeline: Timeline, { continuedBy }: Predecessor, { timeline
   }
   return {
     timeline,
+    successor,
     expired,
     needless: [],
     reason: 'the timeline has ended a retention ago, and nothing shows that the later one has another history',

@@ -1,4 +1,5 @@
 import { services } from '@quorate/api';
+import { crc32c } from '@quorate/base';
 import type { Snapshot } from '../catalog/timeline.ts';
 import { snapshotName } from '../format/names.ts';
 import { databaseOf } from '../format/snapshot-digest.ts';
@@ -21,6 +22,7 @@ export interface SnapshotProgress {
 
 export interface SavedSnapshot extends Snapshot {
   readonly members: readonly string[];
+  readonly checksum: number;
   /** The snapshot has the users of these polls. They are missing if the users changed when the snapshot began. */
   readonly polls: EqualPolls | undefined;
 }
@@ -48,7 +50,7 @@ export async function saveSnapshot(
     const timer = clock.setTimer(silenceMs, () => scope.end(new Error('the member sends nothing')));
     return responses.next().finally(() => timer.cancel());
   };
-  let [received, bytes] = [0, 0];
+  let [received, bytes, checksum] = [0, 0, 0];
   async function* blobs(first: Awaited<ReturnType<typeof next>>): AsyncGenerator<Uint8Array> {
     for (let response = first; !response.done; response = await next()) {
       received += response.value.blob.length;
@@ -65,6 +67,7 @@ export async function saveSnapshot(
   async function* counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       bytes += chunk.length;
+      checksum = crc32c(checksum, chunk);
       yield chunk;
     }
   }
@@ -79,7 +82,8 @@ export async function saveSnapshot(
     const fields = { low, high, timeMs, users, job, isEncrypted: encoding.keys !== '' };
     const name = snapshotName(timeline, fields);
     await store.write(name, counted(encoding.encrypt(checked(blobs(first)))));
-    return { ...fields, name, bytes, runMs, isSuspect: false, members: [...members], span: polls?.span.id, polls };
+    const span = polls?.span.id;
+    return { ...fields, name, bytes, checksum, runMs, isSuspect: false, members: [...members], span, polls };
   } finally {
     scope.end(new Error('the snapshot has ended'));
     await responses.return();

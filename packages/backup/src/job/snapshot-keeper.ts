@@ -19,7 +19,10 @@ import { UsersThrottle } from './users-throttle.ts';
  */
 const changeBytesMin = 256 * 1024 * 1024;
 const usersReason = 'users or roles may have changed';
+export const noHashReason = 'no hash confirms the last snapshot';
 const retryMsMax = 300_000;
+/** If the target damages each new snapshot too, the job waits for this time, and then ever longer. */
+const damageRetryMs = 60_000;
 
 interface KeeperDeps extends JobContext {
   readonly run: RunClock;
@@ -37,6 +40,8 @@ export class SnapshotKeeper {
   /** The monotonic time of the last poll whose users had to wait for the throttle. */
   throttledMs = -Infinity;
   progress: SnapshotProgress | undefined;
+  /** A restore of the latest moment has needed a damaged file since the last snapshot that this job saved. */
+  isDamaged = false;
   private readonly deps: KeeperDeps;
   private readonly options: JobOptions;
   private readonly throttle: UsersThrottle;
@@ -45,7 +50,9 @@ export class SnapshotKeeper {
   private firstRevision = Infinity;
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
-  private unconfirmed: Snapshot | undefined;
+  private distrusted: { readonly name: string | undefined; readonly reason: string } | undefined;
+  /** The number of snapshots in a row that have needed a damaged file. */
+  private damages = 0;
   /** The span of the last snapshot that this job has saved, as long as the target has a snapshot of that span. */
   private savedSpan: string | undefined;
   private failures = 0;
@@ -60,7 +67,7 @@ export class SnapshotKeeper {
 
   /** Tells whether a restore of the last saved revision works, with a snapshot that no alarm has put in doubt. */
   get isRestorable(): boolean {
-    return this.deps.writer.savedRevision >= this.firstRevision && !this.isLastSuspect();
+    return this.deps.writer.savedRevision >= this.firstRevision && !this.isLastSuspect() && !this.isDamaged;
   }
 
   /**
@@ -82,9 +89,23 @@ export class SnapshotKeeper {
     this.compareUsers();
   }
 
-  /** Replaces the last snapshot, because no hash has shown that the cluster has its keys. */
-  distrustLast(): void {
-    this.unconfirmed = this.last;
+  /** Replaces the last snapshot, because nothing shows that it restores the keys of the cluster. */
+  distrustLast(reason: string): void {
+    this.distrusted = { name: this.last?.name, reason };
+  }
+
+  /** Saves a snapshot even if an earlier one can replace the last one, because a restore from it takes longer. */
+  replaceDamaged(): void {
+    if (this.isDamaged) return;
+    this.isDamaged = true;
+    const { clock } = this.deps;
+    const waitMs = this.damages === 0 ? 0 : backoffMs(damageRetryMs, this.damages, this.options.snapshotIntervalMs);
+    this.damages++;
+    this.retryMs = Math.max(this.retryMs, clock.nowMs() + waitMs);
+  }
+
+  noteIntact(): void {
+    if (!this.isDamaged) this.damages = 0;
   }
 
   /** Runs until the session ends. */
@@ -115,7 +136,7 @@ export class SnapshotKeeper {
     const { clock, report } = this.deps;
     const { timing } = this.options;
     for (; ; await session.scope.for(timing.probeMs)) {
-      await this.hashes.compareIfDue(session, () => this.distrustLast());
+      await this.hashes.compareIfDue(session, () => this.distrustLast(noHashReason));
       const reason = this.reasonForSnapshot();
       if (reason === undefined) {
         report.succeeded('snapshot');
@@ -130,9 +151,10 @@ export class SnapshotKeeper {
 
   private reasonForSnapshot(): string | undefined {
     const { last, deps } = this;
+    if (this.isDamaged) return 'a file of the backup is damaged';
     if (last === undefined) return 'the changes need a snapshot';
     if (this.isLastSuspect()) return 'the last snapshot may come from a member with a CORRUPT alarm';
-    if (last.name === this.unconfirmed?.name) return 'no hash confirms the last snapshot';
+    if (last.name === this.distrusted?.name) return this.distrusted.reason;
     const ageMs = deps.run.next() - last.runMs;
     // The wall clock adds the time in which no job ran. If it is wrong, the snapshot only comes early.
     const isOver = Math.max(ageMs, deps.wall.read().wallMs - last.timeMs) >= this.options.snapshotIntervalMs;
@@ -156,13 +178,14 @@ export class SnapshotKeeper {
     }).finally(() => {
       this.progress = undefined;
     });
-    const { name, high, runMs, bytes, members, span, polls } = snapshot;
-    manifest.add({ snapshots: [{ name, high, runMs, bytes, members, span }] });
+    const { name, high, runMs, bytes, members, span, checksum, polls } = snapshot;
+    manifest.add({ snapshots: [{ name, high, runMs, bytes, members, span, checksum }] });
     if (polls !== undefined) users.markSaved(polls);
     users.record();
     this.savedSpan = span;
     if (!this.isRestorable) this.firstRevision = high;
     this.last = snapshot;
+    this.isDamaged = false;
     this.usersMs = startMs;
     this.changeBytes = changeBytes;
     const durationMs = clock.nowMs() - startMs;

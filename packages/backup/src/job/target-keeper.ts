@@ -1,18 +1,19 @@
 import { humanBytes } from '@quorate/base';
 import { gapsOf, lostFilesOf } from '../catalog/gaps.ts';
-import { loadCatalog } from '../catalog/load-catalog.ts';
 import { periodsOf } from '../catalog/periods.ts';
 import { endOf, Succession } from '../catalog/succession.ts';
-import { type Timeline, timelineOf } from '../catalog/timeline.ts';
+import { compareSnapshots, type Snapshot, type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { comparePlaces, encodeManifest } from '../format/manifest.ts';
 import { hex32, isBackupName, manifestName } from '../format/names.ts';
 import { candidatesOf, lineageOf } from './choose-timeline.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext, JobOptions } from './contract.ts';
+import { FileChecker } from './file-checker.ts';
 import { DivergenceFinder } from './find-divergence.ts';
+import { loadCheckedCatalog } from './load-checked-catalog.ts';
 import { type ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
 import { proveTimeline } from './prove-timeline.ts';
-import { type Pruning, planRetention } from './retention.ts';
+import { type Pruning, planRetention, usableSnapshots } from './retention.ts';
 import type { Scope } from './scope.ts';
 import type { Session } from './session.ts';
 import type { SnapshotKeeper } from './snapshot-keeper.ts';
@@ -36,13 +37,16 @@ interface KeeperDeps extends JobContext {
   readonly onDiverged: () => void;
 }
 
-/** Lists the target regularly. It notices missing files and other jobs, and removes what has expired. */
+/** Lists the target regularly. It notices missing or damaged files and other jobs, and removes what has expired. */
 export class TargetKeeper {
   private readonly deps: KeeperDeps;
   private readonly options: JobOptions;
   private readonly scope: Scope;
   private readonly divergence: DivergenceFinder;
+  private readonly checker: FileChecker;
   private readonly startRunMs: number;
+  /** A check has ended since the last listing began, so the next listing does not wait for the interval. */
+  private hasNewResult = false;
   /** The findings of the last listing, which are not logged again. */
   private warnings = new Set<string>();
   /** The ends of the other latest timelines, with the monotonic times since which they have not moved. */
@@ -61,6 +65,19 @@ export class TargetKeeper {
           .catch(() => undefined)
       )?.revision;
     this.divergence = new DivergenceFinder({ ...deps, readRevision });
+    const { snapshots } = deps;
+    // A later snapshot needs none of the files that the check has read.
+    const isLast = ({ name }: Snapshot) => name === snapshots.last?.name;
+    const handlers = {
+      onResult: () => {
+        this.hasNewResult = true;
+        scope.wake();
+      },
+      onDoubt: (one: Snapshot) => isLast(one) && snapshots.distrustLast('the last snapshot cannot be checked'),
+      onDamage: (one: Snapshot) => isLast(one) && snapshots.replaceDamaged(),
+      onIntact: () => snapshots.noteIntact(),
+    };
+    this.checker = new FileChecker({ ...deps, ...handlers }, options, scope);
   }
 
   /** Runs until the scope ends. */
@@ -68,19 +85,23 @@ export class TargetKeeper {
     const { clock, report, store } = this.deps;
     const { retentionMs, timing } = this.options;
     const intervalMs = Math.min(timing.listMs, Math.max(1_000, retentionMs / 4));
+    this.checker.run().catch(() => {});
     for (let round = 0; ; round++) {
       let listMs = 0;
+      this.hasNewResult = false;
       await report.attempt('retention', this.scope, async () => {
         const startMs = clock.nowMs();
         const { savedRevision } = this.deps.writer;
         const { succession, own } = await this.list();
         listMs = clock.nowMs() - startMs;
         this.warn(succession, own, savedRevision);
+        this.checker.takeListing(own);
         await this.prune(succession, own);
         await this.followSilentRivals(succession, own);
         if (round % unfinishedRounds === 0) await store.removeUnfinished(isBackupName);
       });
-      await this.scope.for(Math.max(intervalMs, listMs / listShare));
+      await this.scope.for(listMs / listShare);
+      await this.scope.until(() => this.hasNewResult, intervalMs - listMs / listShare);
     }
   }
 
@@ -89,9 +110,11 @@ export class TargetKeeper {
     const { store, writer, manifest, snapshots, wall, logger } = this.deps;
     const [{ savedRevision }, { last, isRestorable }] = [writer, snapshots];
     const saved = manifest.isSaved ? manifest.current : undefined;
-    const listed = await loadCatalog(store);
+    const { damaged } = this.checker;
+    const listed = await loadCheckedCatalog(store, damaged);
     this.scope.signal.throwIfAborted();
     const found = listed.find(({ id }) => id === writer.id) ?? timelineOf(writer.id, []);
+    manifest.add({ damaged: [...damaged].filter((name) => name.startsWith(`${writer.id}/`)) });
     manifest.takeListing(found, saved, new Set(listed.map(({ id }) => id)));
     manifest.add({ diverged: await this.divergence.find(found) });
     if (manifest.current.diverged.some(({ job }) => wall.isOwn(job))) this.deps.onDiverged();
@@ -103,7 +126,8 @@ export class TargetKeeper {
       ...manifest.current,
       snapshots: manifest.current.snapshots.filter(({ name }) => names.has(name)),
     };
-    const own = timelineOf(writer.id, [...stored.snapshots, ...stored.segments, ...hashes, ...manifestFiles], content);
+    const files = [...stored.snapshots, ...stored.segments, ...hashes, ...manifestFiles];
+    const own = timelineOf(writer.id, files, content, damaged);
     if (snapshots.last === last && savedRevision >= (last?.high ?? Infinity)) {
       const period = periodsOf(own).findLast(
         (one) => one.firstRevision <= savedRevision && savedRevision <= one.lastRevision,
@@ -155,7 +179,9 @@ export class TargetKeeper {
     // cluster.
     if (report.problems.has('member') || report.problems.has('endpoints')) return;
     const { retentionMs } = this.options;
-    for (const pruning of planRetention(succession, { own, runMs: run.next(), retentionMs })) {
+    const { damaged } = this.checker;
+    for (const planned of planRetention(succession, { own, runMs: run.next(), retentionMs, damaged })) {
+      const pruning = this.leavesIntactSnapshot(planned) ? planned : { ...planned, base: undefined, expired: [] };
       const { timeline, base, expired, needless, reason } = pruning;
       await this.markExpired(pruning);
       this.scope.signal.throwIfAborted();
@@ -172,6 +198,27 @@ export class TargetKeeper {
       }
       await store.remove([...new Set([...expired, ...needless])]);
     }
+  }
+
+  /**
+   * Snapshots are removed only after a recent check of the base, and only if a later snapshot of their history is
+   * intact. This method requests the checks that are missing.
+   */
+  private leavesIntactSnapshot({ timeline, base, successor, expired }: Pruning): boolean {
+    const { checker } = this;
+    const names = new Set(expired);
+    if (!timeline.stored.snapshots.some(({ name }) => names.has(name))) return true;
+    if (base !== undefined) {
+      checker.request(timeline, base);
+      if (checker.verdictOf(base) !== 'unknown') return checker.verdictOf(base) === 'intact';
+    }
+    const later = usableSnapshots(successor ?? timeline, checker.damaged).filter(
+      (one) => base === undefined || compareSnapshots(one, base) > 0,
+    );
+    if (later.some((one) => checker.verdictOf(one) === 'intact')) return true;
+    const newest = later.at(-1);
+    if (newest !== undefined) checker.request(successor ?? timeline, newest);
+    return false;
   }
 
   /** Writes into the manifest that the snapshots before the base are no longer expected. */

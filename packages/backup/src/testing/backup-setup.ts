@@ -31,6 +31,7 @@ const timing: JobTiming = {
   usersMs: 20,
   confirmMs: 5_000,
   listMs: 30,
+  checkMs: 3_600_000,
   retryMs: 5,
   proxySilenceMs: 500,
   stallMs: 5_000,

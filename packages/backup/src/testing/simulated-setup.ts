@@ -57,7 +57,7 @@ export class SimulatedSetup extends BackupSetup {
       defer: (callback) => time.defer(callback),
     };
     const log: Logger['info'] = (message, fields) => this.lines.push(`${message} ${JSON.stringify(fields ?? {})}`);
-    const logger = { ...silentLogger, info: log, warn: log };
+    const logger = { ...silentLogger, info: log, warn: log, error: log };
     const encoding = { sha256, keys, compress: async (block: Uint8Array) => block.slice(), encrypt: unchanged };
     const durations = { intervalMs: 500, snapshotIntervalMs: 1e7, hashIntervalMs: 60_000, retentionMs: 1e8 };
     return new BackupJob(

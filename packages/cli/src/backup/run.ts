@@ -7,7 +7,7 @@ import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
 import { bindServer, refusingPages } from '@quorate/transport/node';
 import { badArguments } from '../command-line/arguments.ts';
-import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { connectionSettings } from '../ctl/connection-settings.ts';
@@ -52,8 +52,11 @@ export function runJob(invocation: Invocation): Promise<void> {
       await Promise.race([job.finished, nextSignal(logger)]);
       const problem = await stop();
       const fields = { 'saved-revision': backup.status.savedRevision };
-      if (problem === undefined) logger.info('stopped with all changes saved', fields);
-      else logger.warn('stopped, and the last changes may not be saved', { ...fields, problem });
+      if (problem !== undefined) {
+        logger.error('stopped, and the last changes may not be saved', { ...fields, problem });
+        throw new SilentExit(exitCodes.failure);
+      }
+      logger.info('stopped with all changes saved', fields);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       const reason = error.symbol === 'ErrGRPCAuthFailed' ? error.symbol : undefined;
