@@ -69,6 +69,7 @@ export function webIdentity(options: CredentialsOptions): Env | undefined {
     AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
     AWS_ROLE_ARN: roleArn,
     AWS_ROLE_SESSION_NAME: settingOf(options, 'ROLE_SESSION_NAME') ?? 'quorate-backup',
+    AWS_ENDPOINT_URL: undefined,
     AWS_ENDPOINT_URL_STS: endpoint,
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,

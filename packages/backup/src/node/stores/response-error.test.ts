@@ -25,6 +25,8 @@ test('the code of a response tells it where the status does not', () => {
   for (const [verdict, status, codes] of [
     ['transient backup/store', 400, 'BadDigest IDPCommunicationError IncompleteBody OperationAborted RequestTimeout'],
     ['transient backup/store', 200, 'InternalError ServiceUnavailable SlowDown Throttling'],
+    ['transient backup/store', 400, 'ThrottlingException RequestLimitExceeded RequestTimeoutException'],
+    ['transient backup/store', 403, 'RequestThrottled'],
     ['backup/target', 400, 'ExpiredToken InvalidAccessKeyId InvalidToken SignatureDoesNotMatch TokenRefreshRequired'],
     ['backup/target', 400, 'AuthorizationHeaderMalformed ExpiredTokenException InvalidBucketName'],
     ['backup/target', 400, 'InvalidIdentityToken NoSuchBucket ValidationError'],

@@ -1,5 +1,6 @@
 import { CodedError } from '@quorate/base';
 import { printable } from '@quorate/text-formats';
+import { isServerError, isThrottlingError, isTransientError } from '@smithy/core/retry';
 import type { StoreErrorCode } from '../../backup-store.ts';
 import type { HttpResponse } from './http-client.ts';
 import type { StoreError } from './store-error.ts';
@@ -7,17 +8,16 @@ import { textOf } from './xml.ts';
 
 const serverTextLengthMax = 300;
 
-/** These codes come with a status of 400 or even 200, although a retry may succeed. */
-const transientCodes = [
+/**
+ * The SDK's rules for all services lack these codes of S3 and STS, which come with a status of 400, 409 or even 200.
+ */
+const transientServiceCodes = [
   'BadDigest',
   'IDPCommunicationError',
   'IncompleteBody',
   'InternalError',
   'OperationAborted',
-  'RequestTimeout',
   'ServiceUnavailable',
-  'SlowDown',
-  'Throttling',
 ];
 
 /** Newer credentials may help against these codes. */
@@ -50,8 +50,7 @@ export function responseError(
 ): StoreError {
   const { status } = response;
   const serverCode = safeText(textOf(xml, 'Code'), secrets);
-  const isTransient =
-    (status >= 500 && status !== 501) || [408, 429].includes(status) || transientCodes.includes(serverCode);
+  const isTransient = isRetryable(status, serverCode);
   const summary = serverCode === '' ? `HTTP status ${status}` : `${serverCode} (HTTP status ${status})`;
   const explanation = explain(response, serverCode) ?? safeText(textOf(xml, 'Message'), secrets);
   const cause = explanation === '' ? summary : `${summary}: ${explanation}`;
@@ -59,6 +58,14 @@ export function responseError(
   return new CodedError(isTransient ? 'backup/store' : codeOf(status, serverCode), message, {
     data: { isTransient, serverCode },
   });
+}
+
+/** Tells whether the same request may succeed in a moment. */
+export function isRetryable(status: number, serverCode: string): boolean {
+  const error = { name: serverCode, message: '', $metadata: { httpStatusCode: status } };
+  if (isThrottlingError(error) || isTransientError(error) || transientServiceCodes.includes(serverCode)) return true;
+  // Proxies report their own trouble with 408 or 520. With 501, a server says that it lacks a feature.
+  return status === 408 || (isServerError(error) && status !== 501);
 }
 
 /** Returns the time at which the server has responded, so that ages do not depend on this machine's clock. */

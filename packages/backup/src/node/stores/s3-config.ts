@@ -1,6 +1,7 @@
 import { type Logger, messageOf } from '@quorate/base';
 import { type HostVariant, readHostVariant, realRegion, s3Host } from './aws-hosts.ts';
 import { type AwsProfile, type Env, readTextFile, variable } from './aws-profile.ts';
+import { configuredEndpoint } from './sdk/endpoint-settings.ts';
 import { targetError } from './store-error.ts';
 
 export interface S3Config extends HostVariant {
@@ -48,16 +49,11 @@ export function isRegion(text: string): boolean {
   return /^[\w-]{1,63}$/.test(text);
 }
 
-export function customEndpoint(service: 's3' | 'sts', env: Env, { values }: AwsProfile): URL | undefined {
-  const name = [`AWS_ENDPOINT_URL_${service.toUpperCase()}`, 'AWS_ENDPOINT_URL'].find((each) => variable(env, each));
-  const text =
-    name === undefined ? (values.get(`${service}.endpoint_url`) ?? values.get('endpoint_url')) : variable(env, name);
+export function customEndpoint(service: 's3' | 'sts', env: Env, profile: AwsProfile): URL | undefined {
+  const text = configuredEndpoint(service, env, profile);
   if (text === undefined) return undefined;
-  return parseEndpoint(text, name ?? 'endpoint_url in the AWS profile');
-}
-
-/** `source` names the setting for the message of an error. */
-function parseEndpoint(text: string, source: string): URL {
+  const isSource = (name: string) => name.startsWith('AWS_ENDPOINT_URL') && variable(env, name) === text;
+  const source = Object.keys(env).find(isSource) ?? 'endpoint_url in the AWS profile';
   if (text.includes('@')) throw targetError(`${source} must not contain credentials`);
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
     throw targetError(`${source} is not a URL that starts with https:// or http://`);

@@ -72,6 +72,7 @@ describe('the settings of S3', () => {
       [{ AWS_REGION: 'eu west' }, /region/],
       [{ AWS_ENDPOINT_URL: 'localhost:9000' }, /starts with https:/],
       [{ AWS_ENDPOINT_URL: 'http://a:b@localhost' }, /^AWS_ENDPOINT_URL must not contain credentials$/],
+      [{ AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: '1' }, /AWS_IGNORE_CONFIGURED_ENDPOINT_URLS/],
       [{ AWS_ACCESS_KEY_ID: ' ' }, /but AWS_ACCESS_KEY_ID is not/],
       [{ AWS_CA_BUNDLE: `${withRole}.missing` }, /cannot read AWS_CA_BUNDLE/],
       [{ AWS_CA_BUNDLE: withRole }, /no certificate/],

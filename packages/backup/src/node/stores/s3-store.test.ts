@@ -209,6 +209,12 @@ describe('a listing of S3', () => {
 });
 
 describe('a read from S3', () => {
+  it('is repeated after any code with which AWS throttles', async (t) => {
+    const { s3, store } = await setUp(t);
+    s3.inject('GetObject', errorReply(400, 'ThrottlingException'));
+    assert.deepEqual(await readAll(store, 'large'), large);
+  });
+
   it('resumes as often as it advances', async (t) => {
     const { s3, store } = await setUp(t, shortTimeout);
     s3.inject('GetObject', cutAfter(100, 'silence'));

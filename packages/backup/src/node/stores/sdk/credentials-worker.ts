@@ -9,7 +9,7 @@ import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
 import { CodedError, messageOf, silentLogger } from '@quorate/base';
 import { fromContainerMetadata, fromInstanceMetadata } from '@smithy/credential-provider-imds';
 import { HttpClient } from '../http-client.ts';
-import { safeText, serverTimeMs } from '../response-error.ts';
+import { isRetryable, safeText, serverTimeMs } from '../response-error.ts';
 import { type StoreError, targetError, transientError } from '../store-error.ts';
 import type { SdkResult, SdkTask } from './ask-sdk.ts';
 import { requestHandler } from './request-handler.ts';
@@ -59,7 +59,7 @@ function failureOf(error: unknown): StoreError {
   const hasNoToken = (error as Error).name === 'InstanceMetadataV1FallbackError';
   const reason = hasNoToken ? 'the service does not respond with credentials' : safe(messageOf(error));
   const { status, refusal } = last;
-  const errorOf = status >= 500 || status === 429 ? transientError : targetError;
+  const errorOf = isRetryable(status, (error as Error).name) ? transientError : targetError;
   if (provider === 'fromIni' || provider === 'fromTokenFile') return errorOf(reason);
   return status === 200 ? transientError(reason) : errorOf(`HTTP status ${status}${refusal && `: ${safe(refusal)}`}`);
 }
