@@ -41,16 +41,9 @@ spec:
           containers:
             - name: backup
               image: quorate
-              # Each pod of the job has a name of its own. Old files go only after a new one is saved.
-              command:
-                - sh
-                - -ec
-                - |
-                  etcdctl snapshot save /backup/$(POD_NAME).db
-                  find /backup/ -maxdepth 1 -type f -name 'quorate-backup-*.db*' -mtime +6 -delete
+              # An old file goes only if a later snapshot continues its history.
+              command: [etcdctl, snapshot, rotate, /backup/quorate-backup, --retention-days=7]
               env:
-                - name: POD_NAME
-                  valueFrom: { fieldRef: { fieldPath: metadata.name } }
                 - { name: ETCDCTL_ENDPOINTS, value: "https://quorate:2379" }
                 - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
                 - { name: ETCDCTL_CERT, value: /tls/tls.crt }

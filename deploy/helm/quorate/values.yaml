@@ -161,6 +161,7 @@ backup:
 snapshots:
   enabled: false
   schedule: "0 */6 * * *"
+  # The last snapshot of a cluster that was emptied, restored or replaced stays until you delete it.
   retentionDays: 7
   storage:
     size: 50Gi

@@ -3,7 +3,6 @@ import { FileError, quoted } from './file-error.ts';
 import { type KeyRecord, parseOrigin, type SourceLease } from './record.ts';
 import { base64Of, textOf, utf8Of } from './scalars.ts';
 import type { MapNode, SyntaxNode } from './syntax-node.ts';
-import type { Warnings } from './warnings.ts';
 
 const fieldNames = {
   export: ['key', 'keyBase64', 'value', 'valueBase64', 'lease', 'ttl', 'origin'],
@@ -37,7 +36,7 @@ export function checkFields({ fields }: MapNode, names: readonly string[]): void
   }
 }
 
-export function readEntry(entry: MapNode, kind: EntryKind, warnings: Warnings): KeyRecord {
+export function readEntry(entry: MapNode, kind: EntryKind): KeyRecord {
   checkFields(entry, fieldNames[kind]);
   const key = kind === 'etcdctl' ? base64Of('key', required(entry, 'key')) : textOrBase64(entry, 'key');
   if (key.length === 0) throw new FileError(entry.line, 'the key is empty');
@@ -50,12 +49,14 @@ export function readEntry(entry: MapNode, kind: EntryKind, warnings: Warnings): 
       return { key, value: value === undefined ? emptyBytes : base64Of('value', value), lease: etcdctlLease(entry) };
     }
     case 'consul':
-      if ((optionalText(entry, 'flags') ?? '0') !== '0') warnings.add('flags', key);
       return { key, value: base64Of('value', required(entry, 'value')), lease: undefined };
     default:
       return kind satisfies never;
   }
 }
+
+/** etcd has no place for the number that Consul stores beside a value. */
+export const hasConsulFlags = (entry: MapNode): boolean => (optionalText(entry, 'flags') ?? '0') !== '0';
 
 function required({ fields, line }: MapNode, name: string): SyntaxNode {
   const node = fields.get(name);
@@ -77,7 +78,7 @@ function textOrBase64({ fields, line }: MapNode, name: string): Uint8Array {
 
 function exportedLease(entry: MapNode): SourceLease | undefined {
   const [id, ttl, from] = [optionalText(entry, 'lease'), optionalText(entry, 'ttl'), optionalText(entry, 'origin')];
-  if (id === undefined && ttl === undefined) return undefined;
+  if (ttl === undefined) return id === undefined ? undefined : { id, ttlSeconds: undefined };
   const lineOf = (name: string) => (entry.fields.get(name) ?? entry).line;
   const ttlSeconds = Number(ttl);
   if (!Number.isInteger(ttlSeconds) || ttlSeconds <= 0 || ttlSeconds > ttlSecondsMax)

@@ -1,6 +1,5 @@
 import { decodeUtf8, encodeBase64 } from '@quorate/api';
-import type { LeaseTtls } from './lease-ttls.ts';
-import { type LeaseOrigin, originText, recordOf, type StoredKey } from './record.ts';
+import { type LeaseOrigin, originText, recordOf, type StoredKey, type TtlSource } from './record.ts';
 import { Warnings } from './warnings.ts';
 
 /** `json` has one object in each line, and `yaml` is a list. */
@@ -20,15 +19,12 @@ const jsonEntry = (fields: object): string => `${JSON.stringify(fields)}\n`;
 export class Exporter {
   readonly warnings = new Warnings();
   count = 0;
-  private readonly ttls: LeaseTtls | undefined;
+  private readonly ttls: TtlSource;
   private readonly format: ExportFormat;
   private readonly originField: { readonly origin?: string };
 
-  /**
-   * @param ttls is undefined to leave the leases out
-   * @param origin lets an import into the same cluster return the keys to their leases
-   */
-  constructor(ttls: LeaseTtls | undefined, format: ExportFormat, origin?: LeaseOrigin) {
+  /** @param origin lets an import into the same cluster return the keys to their leases */
+  constructor(ttls: TtlSource, format: ExportFormat, origin?: LeaseOrigin) {
     this.ttls = ttls;
     this.format = format;
     this.originField = origin === undefined ? {} : { origin: originText(origin) };
@@ -39,11 +35,11 @@ export class Exporter {
     const entryOf = this.format === 'json' ? jsonEntry : (await import('./yaml-entry.ts')).yamlEntry;
     let text = '';
     for (const stored of keys) {
-      const { key, value, lease } = await recordOf(stored, this.ttls);
+      const { key, value, lease } = await recordOf(stored, this.ttls, this.warnings);
       const fields = Object.assign(textField('key', key), textField('value', value));
       if (lease?.ttlSeconds !== undefined)
         Object.assign(fields, { lease: lease.id, ttl: lease.ttlSeconds }, this.originField);
-      else if (lease !== undefined) this.warnings.add('leaseNotExported', key);
+      else if (lease !== undefined) fields.lease = lease.id;
       text += entryOf(fields);
       this.count++;
       if (text.length < pieceCharactersMin) continue;

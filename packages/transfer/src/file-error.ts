@@ -16,7 +16,11 @@ export class FileError extends Error {
   }
 }
 
-const conditions = { tree: 'the names in the file are the keys', etcdctl: 'the values are empty' };
+const conditions = {
+  tree: 'the names in the file are the keys',
+  etcdctl: 'the values are empty',
+  consul: 'you do not need them',
+};
 
 const quotedCharactersMax = 100;
 

@@ -8,7 +8,8 @@ const newLease = 99n;
 
 /** Imports a key of each lease into a cluster in which some leases end just before each write. */
 async function importKeys(leases: readonly bigint[], ending: readonly bigint[]) {
-  const alive = new Set([...leases, newLease]);
+  const alive = new Set(leases);
+  let granted = newLease - 1n;
   const written: StoredKey[] = [];
   const destination: Destination = {
     ttls: new LeaseTtls(async (id) => (alive.has(id) ? 60 : 0)),
@@ -18,7 +19,10 @@ async function importKeys(leases: readonly bigint[], ending: readonly bigint[]) 
       if (keys.some(({ lease }) => !alive.has(lease))) throw missing;
       written.push(...keys);
     },
-    grant: async () => newLease,
+    grant: async () => {
+      alive.add(++granted);
+      return granted;
+    },
     clusterId: async () => 1n,
     leaseAt: async () => 0n,
     isTooLarge: () => false,
@@ -41,8 +45,9 @@ test('a key whose original lease ends during the import gets a new lease', async
   assert.match(warnings.join(), /^the cluster does not have the original lease of 1 key/);
 });
 
-test('an import fails if the new lease ends too', async () => {
-  await assert.rejects(importKeys([1n], [1n, newLease]), missing);
+test('an import replaces a new lease that ends too, but not for ever', async () => {
+  assert.deepEqual((await importKeys([1n], [1n, newLease])).leases, [newLease + 1n]);
+  await assert.rejects(importKeys([1n], [1n, newLease, newLease + 1n, newLease + 2n]), missing);
 });
 
 test('an origin of another form is rejected with its line', async () => {

@@ -1,5 +1,6 @@
-import { assert, equalBytes, latin1FromBytes } from '@quorate/base';
+import { assert, equalBytes, latin1FromBytes, utf8FromBytes } from '@quorate/base';
 import type { Destination } from './destination.ts';
+import { quoted } from './file-error.ts';
 import { type OriginalLeasePolicy, OriginalLeases } from './original-leases.ts';
 import type { KeyRecord, SourceLease, StoredKey } from './record.ts';
 import { Warnings } from './warnings.ts';
@@ -11,14 +12,27 @@ export interface ImportOptions {
   readonly originalLeases: OriginalLeasePolicy;
   /** Leaves every key that exists as it is, also if a client creates the key during the import. */
   readonly isOnlyMissing?: boolean;
+  /** Writes the keys without leases, so that they never expire. */
+  readonly dropsLeases?: boolean;
+  /** The TTL of the leases whose source does not tell it. */
+  readonly unknownTtlSeconds?: number | undefined;
   /** Is called for each key before it is written. */
   readonly onKey?: (key: Uint8Array, effect: Effect, current: StoredKey | undefined) => void;
 }
 
+/** A key has a lease at the source, and the import could only guess when it should expire. */
+export class UnknownTtlError extends Error {
+  constructor(key: Uint8Array) {
+    super(`the key ${quoted(utf8FromBytes(key))} has a lease, but the file has no TTL for it`);
+  }
+}
+
 /** A key as it will be written. */
 interface Write extends StoredKey {
-  /** Is set if the key returns to its original lease, which may end before the write. */
-  readonly returning?: { readonly record: KeyRecord; readonly current: StoredKey | undefined };
+  /** These two choose the lease again if it ends before the write. */
+  readonly record: KeyRecord;
+  readonly current: StoredKey | undefined;
+  readonly isNewLease?: boolean;
 }
 
 /**
@@ -27,6 +41,8 @@ interface Write extends StoredKey {
 const operationsMax = 128;
 const requestBytesMax = 1.5 * 1024 * 1024;
 const batchBytesMax = 1_000_000;
+/** A transaction is repeated this often with other leases, because its leases have ended. */
+const leaseRetriesMax = 3;
 /** A dry run remembers its first writes, so that it counts a repeated key as the import does. */
 const plannedKeysMax = 10_000;
 const plannedBytesMax = 8_000_000;
@@ -71,7 +87,7 @@ export class Importer {
         batch = new Map();
         bytes = 0;
       }
-      batch.set(name, record);
+      batch.set(name, this.options.dropsLeases ? { ...record, lease: undefined } : record);
       bytes += size;
     }
     if (batch.size === 0) this.warnings.add('empty');
@@ -97,7 +113,7 @@ export class Importer {
         this.options.onKey?.(record.key, 'unchanged', current);
         continue;
       }
-      const effect = (await this.isMoved(record, current)) ? 'changed' : effectOf(record, current);
+      const effect = (await this.isMoved(record, current)) ? 'changed' : this.effectOf(record, current);
       this.counts[effect]++;
       this.options.onKey?.(record.key, effect, current);
       if (effect === 'unchanged') await this.compareExpiry(record, current?.lease ?? 0n);
@@ -107,7 +123,7 @@ export class Importer {
     else await this.inTransactions(writes, (part) => (this.writing = this.write(part)));
   }
 
-  private async write(writes: readonly Write[]): Promise<void> {
+  private async write(writes: readonly Write[], retries = 0): Promise<void> {
     if (this.isStopped) return;
     this.unconfirmedKeys = writes.length;
     const keys = writes.map(({ key, value, lease }) => ({ key, value, lease }));
@@ -119,8 +135,8 @@ export class Importer {
       if (!this.destination.isLeaseMissing(error)) throw error;
       this.unconfirmedKeys = 0;
       const replaced = await this.withoutEndedLeases(writes);
-      if (replaced.every((write, i) => write === writes[i])) throw error;
-      return this.write(replaced);
+      if (retries === leaseRetriesMax || replaced.every((write, i) => write === writes[i])) throw error;
+      return this.write(replaced, retries + 1);
     }
     this.unconfirmedKeys = 0;
     if (found === undefined) this.writtenKeys += writes.length;
@@ -149,15 +165,17 @@ export class Importer {
     }
   }
 
-  /** Chooses the lease again for each key whose original lease has ended during the import. */
+  /** Chooses the lease again for each key whose lease has ended during the import. */
   private async withoutEndedLeases(writes: readonly Write[]): Promise<Write[]> {
     const { ttls } = this.destination;
     ttls.clear();
     const replaced: Write[] = [];
     for (const write of writes) {
-      const { lease, returning } = write;
-      const hasEnded = returning !== undefined && (await ttls.secondsOf(lease)) === undefined;
-      replaced.push(hasEnded ? await this.writeOf(returning.record, returning.current) : write);
+      const { lease, record, current, isNewLease } = write;
+      if (lease === 0n || (await ttls.secondsOf(lease)) !== undefined) replaced.push(write);
+      else if (isNewLease) replaced.push({ ...write, lease: await this.newLeaseFor(record, lease) });
+      // The end of its lease has deleted the present key.
+      else replaced.push(await this.writeOf(record, current?.lease === lease ? undefined : current));
     }
     return replaced;
   }
@@ -184,7 +202,7 @@ export class Importer {
 
   private async compareExpiry({ key, lease }: KeyRecord, currentLease: bigint): Promise<void> {
     if (lease === undefined) return;
-    if (currentLease === 0n) this.warnings.add('leaseNotCopied', key);
+    if (currentLease === 0n) this.warnings.add('alreadyPermanent', key);
     else if (
       lease.ttlSeconds !== undefined &&
       lease.ttlSeconds !== (await this.destination.ttls.secondsOf(currentLease))
@@ -202,49 +220,58 @@ export class Importer {
     return match.kind === 'original' && match.id !== current.lease;
   }
 
-  /** Chooses the lease with which a key is written, and warns if its expiry changes. */
+  /**
+   * Chooses the lease with which a key is written, and warns if its expiry changes. A key that has a lease at the
+   * source or in the cluster stays without one only with `dropsLeases`.
+   * @throws UnknownTtlError
+   */
   private async writeOf(record: KeyRecord, current: StoredKey | undefined): Promise<Write> {
     const { key, value, lease } = record;
     const currentLease = current?.lease ?? 0n;
-    if (lease === undefined) return { key, value, lease: await this.newLeaseFor(record, current) };
-    if (currentLease !== 0n && (await this.isSameLease(lease, currentLease)))
-      return { key, value, lease: currentLease };
+    const withLease = (id: bigint): Write => ({ key, value, lease: id, record, current });
+    if (this.options.dropsLeases) return withLease(0n);
+    if (lease === undefined) {
+      if (currentLease !== 0n) this.warnings.add('leaseKept', key);
+      return withLease(currentLease);
+    }
+    if (currentLease !== 0n && (await this.isSameLease(lease, currentLease))) return withLease(currentLease);
     const match = await this.originals.match(key, lease);
     if (match.kind === 'original') {
       if (current !== undefined) this.warnings.add(currentLease === 0n ? 'leaseAdded' : 'leaseReturned', key);
-      return { key, value, lease: match.id, returning: { record, current } };
+      return withLease(match.id);
     }
+    if (this.ttlOf(record) === undefined) throw new UnknownTtlError(key);
     const policy = this.options.originalLeases;
     const expectsOriginal = policy === 'trusted' || (policy === 'verified' && lease.origin !== undefined);
     if (match.kind === 'uncertain') this.warnings.add('leaseUncertain', key);
-    else if (expectsOriginal && lease.ttlSeconds !== undefined) this.warnings.add('leaseEnded', key);
-    return { key, value, lease: await this.newLeaseFor(record, current) };
+    else if (expectsOriginal) this.warnings.add('leaseEnded', key);
+    if (current !== undefined) this.warnings.add(currentLease === 0n ? 'leaseAdded' : 'leaseReplaced', key);
+    return { ...withLease(await this.newLeaseFor(record)), isNewLease: true };
   }
 
-  /** Returns 0 if the source has no TTL. */
-  private async newLeaseFor({ key, lease }: KeyRecord, current: StoredKey | undefined): Promise<bigint> {
-    const currentLease = current?.lease ?? 0n;
-    if (lease?.ttlSeconds === undefined) {
-      if (currentLease !== 0n) this.warnings.add('leaseRemoved', key);
-      else if (lease !== undefined) this.warnings.add('leaseNotCopied', key);
-      return 0n;
-    }
-    if (current !== undefined) this.warnings.add(currentLease === 0n ? 'leaseAdded' : 'leaseReplaced', key);
+  /** @param ended is a lease of this import that has expired, because the import takes longer than its TTL */
+  private async newLeaseFor(record: KeyRecord, ended?: bigint): Promise<bigint> {
     if (this.options.isDryRun) return 0n;
-    const name = `${lease.id} ${lease.ttlSeconds}`;
-    const id = this.leases.get(name) ?? (await this.destination.grant(lease.ttlSeconds));
+    const ttlSeconds = this.ttlOf(record) as number;
+    const name = `${record.lease?.id} ${ttlSeconds}`;
+    const known = this.leases.get(name);
+    const id = known === undefined || known === ended ? await this.destination.grant(ttlSeconds) : known;
     this.leases.set(name, id);
     return id;
+  }
+
+  private ttlOf({ lease }: KeyRecord): number | undefined {
+    return lease && (lease.ttlSeconds ?? this.options.unknownTtlSeconds);
+  }
+
+  private effectOf(record: KeyRecord, current: StoredKey | undefined): Effect {
+    if (current === undefined) return 'created';
+    const needsLease = current.lease === 0n && this.ttlOf(record) !== undefined;
+    return equalBytes(current.value, record.value) && !needsLease ? 'unchanged' : 'changed';
   }
 
   private async isSameLease({ id, ttlSeconds }: SourceLease, currentLease: bigint): Promise<boolean> {
     if (id !== currentLease.toString(16)) return false;
     return ttlSeconds === undefined || ttlSeconds === (await this.destination.ttls.secondsOf(currentLease));
   }
-}
-
-function effectOf({ value, lease }: KeyRecord, current: StoredKey | undefined): Effect {
-  if (current === undefined) return 'created';
-  const needsLease = current.lease === 0n && lease?.ttlSeconds !== undefined;
-  return equalBytes(current.value, value) && !needsLease ? 'unchanged' : 'changed';
 }

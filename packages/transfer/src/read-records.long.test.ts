@@ -87,9 +87,15 @@ for (const [file, message] of wrongFiles) {
 
 test('an import warns of what it cannot store', async () => {
   const warningOf = async (file: string) => (await readAll(file)).warnings.join();
-  assert.match(await warningOf(consul.replace('0', '4').repeat(7)), /flags of 7 keys .*"a" and 2 more/);
   assert.match(await warningOf(response.replace('"count"', '"more":true,"count"')), /only a part/);
   assert.match(await warningOf('A=$HOME/bin'), /not expanded: "A"/);
+  assert.match(await warningOf('A=$B\nB=$B\nC=$B\nD=$B\nE=$B\nF=$B\nG=$B'), /of 7 keys .*"E" and 2 more/);
+});
+
+test('an import drops the flags of Consul only if the user has chosen that kind', async () => {
+  const file = consul.replace('0', '4');
+  await assert.rejects(readAll(file), { message: /line 1: the key has flags of Consul/, suggestedKind: 'consul' });
+  assert.equal((await readAll(file, { kind: 'consul' })).records.length, 1);
 });
 
 test('an endless list is streamed, and any other endless file is rejected', async () => {

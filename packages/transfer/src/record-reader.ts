@@ -1,4 +1,12 @@
-import { checkFields, type EntryKind, hasForeignField, kindOfEntry, readEntry, resemblesEntry } from './entry.ts';
+import {
+  checkFields,
+  type EntryKind,
+  hasConsulFlags,
+  hasForeignField,
+  kindOfEntry,
+  readEntry,
+  resemblesEntry,
+} from './entry.ts';
 import { FileError } from './file-error.ts';
 import type { FileKind, KeyRecord } from './record.ts';
 import type { MapNode, Part, SyntaxNode } from './syntax-node.ts';
@@ -70,7 +78,9 @@ export class RecordReader {
       const kinds = `this entry is of the kind "${kind}", but line ${this.first.line} is of the kind "${this.first.kind}"`;
       throw new FileError(node.line, `${kinds}, so it is unclear what is base64`);
     }
-    const record = readEntry(node, kind, this.warnings);
+    const record = readEntry(node, kind);
+    if (this.chosenKind === undefined && hasConsulFlags(node))
+      throw new FileError(node.line, 'the key has flags of Consul, which cannot be stored').suggest('consul');
     this.hasValue ||= node.fields.has('value');
     if (++this.entries === keysWithoutValueMax) this.checkValues();
     return record;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { nextBelow, SeededRandom } from '@quorate/base';
-import { Exporter, LeaseTtls, recordOf, type StoredKey } from './index.ts';
+import { Exporter, LeaseTtls, recordOf, type StoredKey, Warnings } from './index.ts';
 import { readAll } from './testing/read-all.ts';
 
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 32));
@@ -35,7 +35,7 @@ for (const format of ['json', 'yaml'] as const) {
       let file = '';
       for await (const text of new Exporter(ttls, format).texts(keys)) file += text;
       const { records } = await readAll(file, { chunkBytes: 1 + nextBelow(random, 300) });
-      for (const [i, key] of keys.entries()) assert.deepEqual(records[i], await recordOf(key, ttls));
+      for (const [i, key] of keys.entries()) assert.deepEqual(records[i], await recordOf(key, ttls, new Warnings()));
       assert.equal(records.length, keys.length);
     }
   });

@@ -3,18 +3,18 @@ import { quoted } from './file-error.ts';
 
 /** Each function gets a number of keys, such as `2 keys`. */
 const sentences = {
-  leaseRemoved: (keys) => `the new value removes the lease of ${keys}, which will never expire`,
+  leaseKept: (keys) => `the new value keeps the present lease of ${keys}, although the source has none`,
   leaseReplaced: (keys) => `the new value moves ${keys} to a new lease, which nobody renews`,
   leaseReturned: (keys) => `the source moves ${keys} from the present lease back to the original one`,
   leaseEnded: (keys) => `the cluster does not have the original lease of ${keys}, and nobody renews the new one`,
   leaseUncertain: (keys) =>
     `a lease with the id that the source names for ${keys} is alive, but may belong to another client; only "ctl import --original-leases" uses it`,
   leaseAdded: (keys) => `the source adds an expiry to ${keys} that had none`,
-  leaseNotCopied: (keys) => `${keys} with a lease at the source will never expire at the destination`,
-  leaseNotExported: (keys) => `the file has no expiry for ${keys} with a lease`,
+  alreadyPermanent: (keys) => `the cluster already has ${keys} without a lease, although the source names one`,
+  sourceLeaseEnded: (keys) => `the lease of ${keys} has ended at the source, so its TTL is replaced by a minute`,
+  ttlNotExported: (keys) => `the file has no TTL for the lease of ${keys}, so an import will ask for one`,
   ttlDiffers: (keys) => `the lease of ${keys} with an unchanged value is kept, although the source has another TTL`,
   skipped: (keys) => `the import skips ${keys} with another value in the cluster`,
-  flags: (keys) => `the Consul flags of ${keys} are not stored`,
   variable: (keys) => `variables in the value of ${keys} are stored as typed, not expanded`,
   escapes: (keys) => `backslashes in the value of ${keys} are read as escapes; single quotes keep them`,
   large: (keys) => `the value of ${keys} is larger than a member accepts by default (--max-request-bytes)`,

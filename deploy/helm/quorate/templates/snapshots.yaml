@@ -31,16 +31,9 @@ spec:
           containers:
             - name: backup
               {{- include "quorate.image" . | nindent 14 }}
-              # Each pod of the job has a name of its own. Old files go only after a new one is saved.
-              command:
-                - sh
-                - -ec
-                - |
-                  etcdctl snapshot save /backup/$(POD_NAME).db
-                  find /backup/ -maxdepth 1 -type f -name '{{ $name }}-*.db*' -mtime +{{ sub .Values.snapshots.retentionDays 1 }} -delete
+              # An old file goes only if a later snapshot continues its history.
+              command: [etcdctl, snapshot, rotate, /backup/{{ $name }}, --retention-days={{ int .Values.snapshots.retentionDays }}]
               env:
-                - name: POD_NAME
-                  valueFrom: { fieldRef: { fieldPath: metadata.name } }
                 {{- include "quorate.clientEnv" . | nindent 16 }}
               {{- include "quorate.containerSecurity" . | nindent 14 }}
               volumeMounts:

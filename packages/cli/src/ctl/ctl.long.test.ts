@@ -81,14 +81,17 @@ test('exported keys are the same after the import, whatever their bytes are', as
   await output(['put', 'export/lease', 'v', `--lease=${lease}`]);
   for (const format of ['json', 'yaml']) {
     const file = join(directory, `keys.${format}`);
-    await ctl(['export', 'export/', '--leases', '-o', file]);
-    const before = await ctl(['export', 'export/', '--format', format]);
+    await ctl(['export', 'export/', '-o', file]);
+    // The import grants a new lease.
+    const exported = async () =>
+      (await output(['export', 'export/', '--format', format])).replace(/\blease"?: ?"?\w+"?/, '');
+    const before = await exported();
     await output(['del', 'export/', '--prefix']);
     const [dryRun, written] = [await ctl(['import', file, '--dry-run']), await ctl(['import', file])];
     assert.equal(dryRun.stdout, 'created: 3, changed: 0, unchanged: 0 (nothing was written)\n');
     assert.deepEqual(written, { code: 0, stdout: 'created: 3, changed: 0, unchanged: 0\n', stderr: dryRun.stderr });
     assert.match(written.stderr, /^Warning: .*--original-leases.*\n$/);
-    assert.deepEqual(await ctl(['export', 'export/', '--format', format]), before);
+    assert.equal(await exported(), before);
   }
   assert.match(await output(['lease', 'list']), /^found 3 leases\n/);
 });

@@ -40,7 +40,8 @@ async function endOf(child: ChildProcess): Promise<string> {
 }
 
 test('an empty source, escapes in .env and a value above the default limit cause warnings', async () => {
-  assert.match((await ctl('copy nothing/ to/ --dest-endpoints=')).stderr, /is empty.*the source has no keys/s);
+  assert.match((await ctl('copy nothing/ to/')).stderr, /the source has no keys/);
+  assert.equal((await ctl('copy nothing/ to/ --dest-endpoints=')).code, 128);
   assert.match((await ctl('import --dry-run', { input: 'A="C:\\new"' })).stderr, /read as escapes.*"A"/);
   const input = entries('large', 1, 'x'.repeat(2_000_000));
   assert.match((await ctl('import --dry-run', { input })).stderr, /--max-request-bytes.*"large0"/);
@@ -49,24 +50,50 @@ test('an empty source, escapes in .env and a value above the default limit cause
 test('a key keeps its lease through an export and an import, and a changed expiry is reported', async () => {
   await ctl('import', { input: '{"key":"lock/a","value":"1","ttl":600}' });
   const lease = await leaseOf('lock/a');
-  assert.match((await ctl('export lock/')).stderr, /no expiry for 1 key .*--leases/);
+  assert.match((await ctl('export lock/')).stdout, /"ttl":600/);
+  assert.equal((await ctl('export lock/ --leases=false')).stdout, '{"key":"lock/a","value":"1"}\n');
   for (const line of ['export lock/', 'export lock/ --leases --format=yaml', 'get lock/a -w json']) {
     const outcome = await ctl('import', { input: (await ctl(line)).stdout });
     assert.deepEqual(outcome, { code: 0, stdout: 'created: 0, changed: 0, unchanged: 1\n', stderr: '' });
   }
   await ctl('import', { input: (await ctl('export lock/ --leases')).stdout.replace('"1"', '"2"') });
   const warningOf = async (input: string) => (await ctl('import --dry-run', { input })).stderr;
-  assert.match(await warningOf('lock/a: 3'), /removes the lease of 1 key.*"lock\/a"/);
   assert.match(await warningOf('{"key":"lock/a","value":"2","ttl":5}'), /another TTL/);
   assert.match(await warningOf('{"key":"lock/a","value":"3","ttl":5}'), /new lease/);
+  assert.match((await ctl('import', { input: 'lock/a: 3' })).stderr, /keeps the present lease of 1 key.*"lock\/a"/);
   assert.equal(await leaseOf('lock/a'), lease);
+  await ctl('import --leases=false', { input: 'lock/a: 4' });
+  assert.equal(await leaseOf('lock/a'), 0n);
 });
 
-test('copy and diff tell when the expiry differs', async () => {
+test('a key whose lease has ended still expires after an export of an earlier revision', async () => {
+  const lease = await client.leases.grantOnce(600);
+  await client.put('ended/a', '1', { lease });
+  const revision = (await client.get('ended/a'))?.modRevision;
+  await client.leases.revoke(lease);
+  const { stdout: input, stderr } = await ctl(`export ended/ --rev=${revision}`);
+  assert.match(stderr, /has ended at the source/);
+  await ctl('import', { input });
+  assert.equal((await client.leases.timeToLive((await leaseOf('ended/a')) ?? 0n)).grantedSeconds, 60);
+});
+
+test('an import writes nothing of a file that lacks a TTL, until the user chooses', async () => {
+  writeFileSync(file, `${entries('', 300)}{"key":"lock","value":"1","lease":"7"}`);
+  const { code, stderr } = await ctl('import FILE --prefix=ask/');
+  assert.deepEqual([code, await client.count({ prefix: 'ask/' })], [3, 0]);
+  assert.match(stderr, /"ask\/lock" has a lease.*--ttl=SECONDS.*--original-leases.*--leases=false/s);
+  await ctl('import FILE --prefix=ask/ --leases=false');
+  assert.deepEqual([await client.count({ prefix: 'ask/' }), await leaseOf('ask/lock')], [301, 0n]);
+  await ctl('import FILE --prefix=ask/ --ttl=90');
+  assert.equal((await client.leases.timeToLive((await leaseOf('ask/lock')) ?? 0n)).grantedSeconds, 90);
+  assert.equal(await leaseOf('ask/0'), 0n);
+});
+
+test('a copy has a lease unless the user declines it, and diff tells when the expiry differs', async () => {
   await ctl('import', { input: '{"key":"from/a","value":"1","ttl":600}' });
-  assert.match((await ctl('copy from/ to/')).stderr, /never expire.*"to\/a"/);
+  await ctl('copy from/ to/ --leases=false');
   assert.deepEqual(await ctl('diff from/ to/'), { code: 1, stdout: '~ "a" lease of 600 s -> no expiry\n', stderr: '' });
-  assert.match((await ctl('copy from/ to/ --leases')).stderr, /adds an expiry/);
+  assert.match((await ctl('copy from/ to/')).stderr, /adds an expiry/);
   assert.equal((await ctl('diff from/ to/')).code, 0);
 });
 
@@ -92,9 +119,12 @@ test('a file is checked before anything is written, also as the input', async ()
   assert.equal((await ctl('get late/ --prefix')).stdout, 'late/B\n2\n');
 });
 
-test('diff warns of a comparison with itself, and no error has the exit code 1', async () => {
+test('diff refuses a comparison with itself, and no error has the exit code 1', async () => {
   for (const line of ['diff a', 'diff a a', `diff a --dest-endpoints=${env.ETCDCTL_ENDPOINTS}`])
-    assert.match((await ctl(line)).stderr, /compared with themselves/);
+    assert.match(
+      await ctl(line).then(({ code, stderr }) => `${code} ${stderr}`),
+      /^(?!0|1 ).*compared with themselves/,
+    );
   for (const line of ['diff a --rev=99999', 'diff --unknown']) assert.equal((await ctl(line)).code, 2);
 });
 

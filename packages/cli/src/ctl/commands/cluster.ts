@@ -128,6 +128,16 @@ export const clusterCommands: readonly Command[] = [
         summary: 'Writes the database of a member to a file, which "etcdutl snapshot restore" accepts',
         run: async (invocation) => (await import('../run/snapshot.ts')).save(invocation),
       },
+      {
+        name: 'rotate',
+        usage: '<prefix>',
+        summary: 'Saves a snapshot as PREFIX-TIME.db, and deletes old ones whose history a later snapshot continues',
+        description: `Saves a snapshot as PREFIX-TIME.db, and deletes the files PREFIX-*.db that are older than the retention. The last intact
+snapshot of a cluster that was emptied, restored or replaced stays until you delete it. PREFIX.json records which
+snapshots have the same history.`,
+        flags: [flag('retention-days', 'uint', 'the number of days for which each snapshot stays', { default: '7' })],
+        run: async (invocation) => (await import('../run/rotate-snapshots.ts')).rotate(invocation),
+      },
       ...(snapshotCommand.commands ?? []).map((command) => ({
         ...command,
         isLegacy: true,

@@ -6,6 +6,8 @@ export const exportFlags: readonly Flag[] = [
   flag('format', 'string', 'the format of the output: json (one object on each line) or yaml', {
     choices: ['json', 'yaml'],
   }),
-  flag('leases', 'bool', 'also writes the lease of each key'),
+  flag('leases', 'bool', 'writes the lease of each key; with false, an import makes these keys permanent', {
+    default: 'true',
+  }),
   flag('allow-empty', 'bool', 'replaces the file even if there are no keys'),
 ];

@@ -127,6 +127,14 @@ and for a user without the role root.`,
         'attaches keys to the leases that the file names, if these leases still exist; use it only for a file from this cluster',
       ),
       flag(
+        'ttl',
+        'uint',
+        'the seconds after which a key expires if the file names its lease without a TTL, as etcdctl does',
+      ),
+      flag('leases', 'bool', 'lets the keys with a lease expire; with false, the written keys never expire', {
+        default: 'true',
+      }),
+      flag(
         'kind',
         'string',
         'the kind of the file: export, etcdctl, consul, tree or env; by default detected from the content',
@@ -142,7 +150,12 @@ and for a user without the role root.`,
     group,
     flags: [
       dryRun,
-      flag('leases', 'bool', 'attaches the copies to new leases with the TTL of the original leases'),
+      flag(
+        'leases',
+        'bool',
+        'attaches the copies to new leases with the TTL of the original leases; with false, the copies never expire',
+        { default: 'true' },
+      ),
       revision,
       destination,
       ...destinationFlags,

@@ -65,6 +65,9 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
     name: 'make-mirror',
     usage: '[options] <destination>',
     summary: 'Copies keys to another cluster, and then keeps copying their changes',
+    description: `Copies keys to another cluster, and then keeps copying their changes. The copy of a key with a lease gets a lease that
+the command renews as long as the original lease lives. After a restart, the command deletes the keys that it has written
+and the source has deleted. If it cannot tell whether a key is its own, it stops and names the choices.`,
     group: utility,
     flags: [
       flag('prefix', 'string', 'copies the keys that begin with this text'),
@@ -74,6 +77,17 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
       }),
       flag('dest-prefix', 'string', 'replaces the prefix of the keys with this text at the destination'),
       flag('no-dest-prefix', 'bool', 'removes the prefix of the keys'),
+      flag(
+        'state-file',
+        'string',
+        'the file that records which keys the command has written; by default a file in ~/.local/state/quorate',
+      ),
+      flag(
+        'unknown-keys',
+        'string',
+        'what to do with keys that only the destination has, and that an earlier mirror may have written: stop, keep or delete',
+        { default: 'stop', choices: ['stop', 'keep', 'delete'] },
+      ),
       ...destinationFlags,
     ],
     run: async (invocation) => (await import('../run/make-mirror.ts')).makeMirror(invocation),

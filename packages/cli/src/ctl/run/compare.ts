@@ -1,4 +1,5 @@
-import { type KeyRecord, type LeaseTtls, recordOf, type StoredKey } from '@quorate/transfer';
+import { emptyBytes } from '@quorate/base';
+import { type KeyRecord, type LeaseTtls, recordOf, type StoredKey, type Warnings } from '@quorate/transfer';
 import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { DifferenceExit, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
@@ -8,6 +9,7 @@ import { connectDestination } from '../destination.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
 import { type KeySource, leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
+import { keyPairs } from '../transfer/key-pairs.ts';
 import { warn, writeKeys } from '../transfer/write-keys.ts';
 
 /** Yields the keys without their prefix. */
@@ -26,7 +28,7 @@ async function withSides(
   const [prefix = '', otherPrefix = prefix] = args;
   const endpoints = flags.text('dest-endpoints');
   if (endpoints === '' && flags.isSet('dest-endpoints'))
-    warn(invocation.program, '--dest-endpoints is empty, so the destination is in the same cluster');
+    throw badArguments('--dest-endpoints is empty; for a destination in the same cluster, leave the flag out');
   const destination = endpoints === '' ? undefined : await connectDestination(invocation, endpoints);
   await withSession(invocation, async (session) => {
     const from = { client: session.client, prefix: bytesOf(prefix), revision: flags.integer('rev') || undefined };
@@ -48,7 +50,7 @@ export async function diff(invocation: Invocation): Promise<void> {
   let differs = false;
   await withSides(invocation, async (session, from, to) => {
     if (from.prefix.equals(to.prefix) && from.revision === revision && haveSameEndpoint(from, to))
-      warn(session.program, 'the keys are compared with themselves; name another prefix, --rev or --dest-endpoints');
+      throw badArguments('the keys would be compared with themselves; name another prefix, --rev or --dest-endpoints');
     differs = await printDifferences(session, from, { ...to, revision });
   });
   if (differs) throw new DifferenceExit();
@@ -65,8 +67,9 @@ async function printDifferences(session: Session, from: KeySource, to: KeySource
   const { stdout } = session.program;
   const out = new LineWriter(stdout);
   const [fromTtls, toTtls] = [leaseTtlsOf(session, from.client), leaseTtlsOf(session, to.client)];
+  const relative = { prefix: emptyBytes };
   let [hasKeys, differs] = [false, false];
-  for await (const [before, after] of pairs(from, to)) {
+  for await (const [before, after] of keyPairs(relative, relativeKeys(from), relative, relativeKeys(to))) {
     const lines = valueLines(before, after, stdout.isTTY === true);
     if (before !== undefined && after !== undefined && (before.lease !== after.lease || from.client !== to.client)) {
       const [first, second] = [await expiryOf(before, fromTtls), await expiryOf(after, toTtls)];
@@ -99,18 +102,6 @@ async function expiryOf({ lease }: StoredKey, ttls: LeaseTtls): Promise<string> 
   return seconds === undefined ? 'ended lease' : `lease of ${seconds} s`;
 }
 
-/** Walks through both sides in the order of their keys. */
-async function* pairs(from: KeySource, to: KeySource): AsyncGenerator<[StoredKey | undefined, StoredKey | undefined]> {
-  const [left, right] = [relativeKeys(from), relativeKeys(to)];
-  let [before, after] = [(await left.next()).value, (await right.next()).value];
-  while (before !== undefined || after !== undefined) {
-    const order = before === undefined ? 1 : after === undefined ? -1 : Buffer.compare(before.key, after.key);
-    yield [order <= 0 ? before : undefined, order >= 0 ? after : undefined];
-    if (order <= 0) before = (await left.next()).value;
-    if (order >= 0) after = (await right.next()).value;
-  }
-}
-
 /** Copies keys to another prefix or another cluster. */
 export async function copy(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -119,11 +110,11 @@ export async function copy(invocation: Invocation): Promise<void> {
     throw badArguments('copy needs a destination prefix or --dest-endpoints');
   }
   await withSides(invocation, async (session, from, to) => {
-    const ttls = flags.isOn('leases') ? leaseTtlsOf(session, from.client) : undefined;
-    async function* records(): AsyncGenerator<KeyRecord> {
+    const ttls = flags.isOn('leases') ? leaseTtlsOf(session, from.client) : 'without';
+    async function* records(warnings: Warnings): AsyncGenerator<KeyRecord> {
       for await (const { key, value, lease } of relativeKeys(from))
-        yield await recordOf({ key: Buffer.concat([to.prefix, key]), value, lease }, ttls);
+        yield await recordOf({ key: Buffer.concat([to.prefix, key]), value, lease }, ttls, warnings);
     }
-    await writeKeys(session, to.client, 'copy', records);
+    await writeKeys(session, to.client, 'copy', records, { originalLeases: 'never', dropsLeases: ttls === 'without' });
   });
 }

@@ -1,15 +1,15 @@
-import { etcdserverpb, services } from '@quorate/api';
-import { repeat } from '@quorate/base';
+import { join } from 'node:path';
+import { messageOf, repeat } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
-import { bytes, type Client, type KeyEvent } from '@quorate/client';
 import { badArguments, onlyArgument } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { connectDestination } from '../destination.ts';
+import { Copier } from '../mirror/copier.ts';
+import type { Sides } from '../mirror/sides.ts';
+import { digestOf, WrittenKeys } from '../mirror/written-keys.ts';
 import { type Session, withSession } from '../session.ts';
-
-const { Put, Txn } = services.KV.methods;
-const { PutRequest, DeleteRangeRequest, RequestOp } = etcdserverpb;
+import { warn } from '../transfer/write-keys.ts';
 
 const reportMs = 30_000;
 const progressMs = 250;
@@ -21,9 +21,18 @@ export async function makeMirror(invocation: Invocation): Promise<void> {
   if (flags.isOn('no-dest-prefix') && flags.text('dest-prefix') !== '') {
     throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
   }
+  if (!['stop', 'keep', 'delete'].includes(flags.text('unknown-keys')))
+    throw badArguments('--unknown-keys must be stop, keep or delete');
+  const prefix = flags.text('prefix');
+  const targetPrefix = flags.isOn('no-dest-prefix') ? '' : flags.text('dest-prefix') || prefix;
   const target = await connectDestination(invocation, destination);
   await withSession(invocation, async (session) => {
-    const copier = new Copier(session, target);
+    const sides = {
+      source: { client: session.client, prefix: Buffer.from(prefix) },
+      target: { client: target, prefix: Buffer.from(targetPrefix) },
+    };
+    const written = new WrittenKeys();
+    const copier = new Copier(session, sides, written);
     const progress = new Progress(program.stderr, 'mirror', keyCount);
     const progressTimer = repeat(nodeClock, progressMs, () => progress.report(copier.total));
     const timer = repeat(nodeClock, reportMs, () => {
@@ -31,6 +40,7 @@ export async function makeMirror(invocation: Invocation): Promise<void> {
       program.stdout.write(`${copier.total}\n`);
     });
     try {
+      await openState(session, sides, written);
       await copier.run();
     } catch (error) {
       throw session.failure(error);
@@ -38,72 +48,21 @@ export async function makeMirror(invocation: Invocation): Promise<void> {
       timer.cancel();
       progressTimer.cancel();
       progress.end();
-      await target.close();
+      await Promise.all([target.close(), written.close()]);
     }
   });
 }
 
-class Copier {
-  total = 0;
-  private readonly session: Session;
-  private readonly target: Client;
-  private readonly prefix: Buffer;
-  private readonly targetPrefix: Buffer;
-  private readonly operationsMax: number;
-
-  constructor(session: Session, target: Client) {
-    const { flags } = session;
-    this.session = session;
-    this.target = target;
-    this.prefix = Buffer.from(flags.text('prefix'));
-    const targetPrefix = flags.text('dest-prefix');
-    this.targetPrefix = flags.isOn('no-dest-prefix') ? Buffer.alloc(0) : Buffer.from(targetPrefix || this.prefix);
-    this.operationsMax = Math.max(1, flags.integer('max-txn-ops'));
-  }
-
-  async run(): Promise<never> {
-    const source = this.session.client.withValues(bytes);
-    let fromRevision = this.session.flags.integer('rev');
-    if (fromRevision <= 1) {
-      const range = source.range({ prefix: this.prefix });
-      for await (const { key, keyBytes, value } of range) {
-        const request = PutRequest.create({ key: this.renamed(keyBytes ?? Buffer.from(key)), value });
-        await this.session.tryCall(this.target, Put, request);
-        this.total++;
-      }
-      fromRevision = range.revision + 1;
-    }
-    for await (const { events } of source.watch({ prefix: this.prefix }, { fromRevision }).batches()) {
-      await this.copyChanges(events);
-    }
-    throw new ExitError(exitCodes.failure, 'the watch has ended');
-  }
-
-  private renamed(key: Uint8Array): Uint8Array {
-    return Buffer.concat([this.targetPrefix, key.subarray(this.prefix.length)]);
-  }
-
-  /** Writes the changes of each revision in one transaction, if it is not larger than the destination accepts. */
-  private async copyChanges(events: readonly KeyEvent<Uint8Array>[]): Promise<void> {
-    let operations: etcdserverpb.RequestOp[] = [];
-    let revision = 0;
-    const commit = async (): Promise<void> => {
-      if (operations.length > 0) {
-        await this.session.tryCall(this.target, Txn, Txn.request.create({ success: operations }));
-      }
-      this.total += operations.length;
-      operations = [];
-    };
-    for (const event of events) {
-      if (event.revision !== revision || operations.length >= this.operationsMax) await commit();
-      revision = event.revision;
-      const key = this.renamed(event.keyBytes ?? Buffer.from(event.key));
-      operations.push(
-        event.type === 'put'
-          ? RequestOp.create({ requestPut: PutRequest.create({ key, value: event.current.value }) })
-          : RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) }),
-      );
-    }
-    await commit();
-  }
+/** A mirror also runs without its default file, as on a read-only file system. It then deletes nothing at its start. */
+async function openState({ flags, program }: Session, { source, target }: Sides, written: WrittenKeys): Promise<void> {
+  const { XDG_STATE_HOME, HOME, LOCALAPPDATA } = program.env;
+  const folder = XDG_STATE_HOME || LOCALAPPDATA || (HOME && join(HOME, '.local', 'state'));
+  // Different clusters may have the same id, so the addresses name the file.
+  const names = [source, target].map(({ client, prefix }) => [client.endpoints.toSorted(), prefix.toString('hex')]);
+  const given = flags.text('state-file');
+  const path = given || (folder && join(folder, 'quorate', `mirror-${digestOf(JSON.stringify(names))}.jsonl`));
+  const problem = path ? await written.open(path).catch(messageOf) : 'HOME is not set';
+  if (problem === undefined) return;
+  if (given !== '') throw new ExitError(exitCodes.failure, `cannot use --state-file: ${problem}`);
+  warn(program, `the mirror has no state file (${problem}), so a restart may stop and ask; set --state-file`);
 }

@@ -14,62 +14,63 @@ import { writeLog } from '../log.ts';
 import { type Session, withSession } from '../session.ts';
 import { elapsed } from './endpoints.ts';
 
-/** Saves the database of one member. The file gets its name only when it is complete, verified and synced. */
 export async function save(invocation: Invocation): Promise<void> {
-  const { program } = invocation;
   const path = onlyArgument(invocation, 'snapshot save expects one argument <filename>');
-  await withSession(invocation, async (session) => {
-    const { endpoints } = session;
-    if (endpoints.length !== 1) {
-      const problem = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
-      throw new ExitError(exitCodes.interrupted, problem, { reason: 'ctl/one-endpoint' });
-    }
-    const partPath = `${path}.part`;
-    const cannotOpen = (error: Error): never => {
-      const problem = error.message.replace(`${partPath}.lock`, partPath);
-      throw new ExitError(exitCodes.interrupted, `could not open ${partPath} (${problem})`, { cause: error });
-    };
-    const lock = await lockPart(partPath).catch(cannotOpen);
-    const stopListening = cleanUpOnSignal(() => {
-      for (const temporary of [partPath, lock.path]) rmSync(temporary, { force: true });
-    });
-    let file: FileHandle | undefined;
-    try {
-      file = await open(partPath, 'w', 0o600).catch(cannotOpen);
-      writeLog(program, 'info', 'created temporary db file', { path: partPath });
-      const version = await copySnapshot(session, file);
-      await file.close();
-      await new Progress(program.stderr, 'verifying').during(verify(partPath, session.timeoutMs));
-      await rename(partPath, path);
-      // Some network file systems cannot sync a directory, and a user may be allowed only to write to it.
-      await new NodeDisk().syncDirectory(dirname(path)).catch((error: Error) => {
-        writeLog(program, 'warn', 'failed to sync the directory of the snapshot', { path, error: error.message });
-      });
-      writeLog(program, 'info', 'saved', { path });
-      program.stdout.write(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
-    } catch (error) {
-      if (file === undefined) throw error;
-      await file.close().catch(() => {});
-      await rm(partPath, { force: true });
-      // A rename to the current directory does not fail with EISDIR.
-      const isDirectory = path === '.' && (error as NodeJS.ErrnoException).code === 'EBUSY';
-      throw session.failure(error, { exitCode: exitCodes.interrupted }, isDirectory ? advice.EISDIR : undefined);
-    } finally {
-      stopListening();
-      await rm(lock.path, { force: true });
-      await lock.close();
-    }
+  await withSession(invocation, (session) => saveSnapshot(session, path));
+}
+
+/** Saves the database of one member. The file gets its name only when it is complete, verified and synced. */
+export async function saveSnapshot(session: Session, path: string): Promise<void> {
+  const { endpoints, program } = session;
+  if (endpoints.length !== 1) {
+    const problem = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
+    throw new ExitError(exitCodes.interrupted, problem, { reason: 'ctl/one-endpoint' });
+  }
+  const partPath = `${path}.part`;
+  const cannotOpen = (error: Error): never => {
+    const problem = error.message.replace(`${partPath}.lock`, partPath);
+    throw new ExitError(exitCodes.interrupted, `could not open ${partPath} (${problem})`, { cause: error });
+  };
+  const lock = await lockPart(partPath).catch(cannotOpen);
+  const stopListening = cleanUpOnSignal(() => {
+    for (const temporary of [partPath, lock.path]) rmSync(temporary, { force: true });
   });
+  let file: FileHandle | undefined;
+  try {
+    file = await open(partPath, 'w', 0o600).catch(cannotOpen);
+    writeLog(program, 'info', 'created temporary db file', { path: partPath });
+    const version = await copySnapshot(session, file);
+    await file.close();
+    await new Progress(program.stderr, 'verifying').during(verify(partPath, session.timeoutMs));
+    await rename(partPath, path);
+    // Some network file systems cannot sync a directory, and a user may be allowed only to write to it.
+    await new NodeDisk().syncDirectory(dirname(path)).catch((error: Error) => {
+      writeLog(program, 'warn', 'failed to sync the directory of the snapshot', { path, error: error.message });
+    });
+    writeLog(program, 'info', 'saved', { path });
+    program.stdout.write(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
+  } catch (error) {
+    if (file === undefined) throw error;
+    await file.close().catch(() => {});
+    await rm(partPath, { force: true });
+    // A rename to the current directory does not fail with EISDIR.
+    const isDirectory = path === '.' && (error as NodeJS.ErrnoException).code === 'EBUSY';
+    throw session.failure(error, { exitCode: exitCodes.interrupted }, isDirectory ? advice.EISDIR : undefined);
+  } finally {
+    stopListening();
+    await rm(lock.path, { force: true });
+    await lock.close();
+  }
 }
 
 /** Two saves to one name would write to the same partial file. */
-function lockPart(partPath: string): Promise<DiskFile> {
+export function lockPart(partPath: string): Promise<DiskFile> {
   const onLocked = () => Promise.reject(new Error('another snapshot is being saved to this file'));
   return openLocked(new NodeDisk(), `${partPath}.lock`, { kind: 'exclusive', write: true, create: true, onLocked });
 }
 
 /** Reads the file back. The checksum alone is not enough, because a member computes it over a damaged database too. */
-async function verify(path: string, lockTimeoutMs: number): Promise<void> {
+export async function verify(path: string, lockTimeoutMs: number): Promise<void> {
   try {
     const { close } = await openVerifiedSnapshot({ disk: new NodeDisk(), clock: new NodeClock() }, path, lockTimeoutMs);
     await close();

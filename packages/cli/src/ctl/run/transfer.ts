@@ -1,15 +1,29 @@
 import { printable } from '@quorate/text-formats';
-import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
-import { badUsage } from '../../command-line/arguments.ts';
+import {
+  FileError,
+  type FileKind,
+  fileKinds,
+  Importer,
+  type KeyRecord,
+  readRecords,
+  UnknownTtlError,
+  Warnings,
+} from '@quorate/transfer';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { badFeature, ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { withSession } from '../session.ts';
-import { leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
+import { type Session, withSession } from '../session.ts';
+import { destinationOf, leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
 import { checkedInput } from '../transfer/input-file.ts';
 import { exportFormat, writeExport } from '../transfer/write-export.ts';
 import { writeKeys } from '../transfer/write-keys.ts';
+
+const ttlChoices = `Add one of these flags:
+  --ttl=SECONDS       such keys expire after this time
+  --original-leases   they return to their leases that still exist; only for a file from this cluster
+  --leases=false      they never expire`;
 
 /** Writes the keys with a prefix to a file or to the output. */
 export async function exportKeys(invocation: Invocation): Promise<void> {
@@ -38,24 +52,37 @@ export async function importKeys(invocation: Invocation): Promise<void> {
   const options = { kind: fileKind(flags.text('kind')), prefix: bytesOf(flags.text('prefix')) };
   // Keys under another prefix are copies.
   const defaultPolicy = options.prefix.length === 0 ? 'verified' : 'never';
-  const policy = flags.isOn('original-leases') ? 'trusted' : defaultPolicy;
-  const check = async (file: AsyncIterable<Uint8Array>): Promise<void> => {
+  const importOptions = {
+    originalLeases: flags.isOn('original-leases') ? 'trusted' : defaultPolicy,
+    isOnlyMissing: flags.isOn('only-missing'),
+    dropsLeases: !flags.isOn('leases'),
+    unknownTtlSeconds: flags.integer('ttl') || undefined,
+  } as const;
+  if (importOptions.dropsLeases && (flags.isOn('original-leases') || flags.isSet('ttl')))
+    throw badArguments('--leases=false does not go with --original-leases or --ttl');
+  // Only the cluster can tell whether a key without a TTL needs one.
+  const check = async (session: Session, file: AsyncIterable<Uint8Array>): Promise<void> => {
     const progress = new Progress(program.stderr, 'check', keyCount);
     let count = 0;
-    try {
-      for await (const _ of readRecords(file, new Warnings(), options)) progress.report(++count);
-    } finally {
-      progress.end();
+    async function* withoutTtl(): AsyncGenerator<KeyRecord> {
+      for await (const record of readRecords(file, new Warnings(), options)) {
+        progress.report(++count);
+        if (record.lease !== undefined && record.lease.ttlSeconds === undefined) yield record;
+      }
     }
+    const importer = new Importer(destinationOf(session, session.client), { ...importOptions, isDryRun: true });
+    await importer.run(withoutTtl()).finally(() => progress.end());
   };
   await withSession(invocation, async (session) => {
     const [path = '-'] = args;
     if (path === '-') announceInput(program, 'Type the content to import, and end with Ctrl-D.');
-    const input = checkedInput(program, path, flags.isOn('dry-run') ? undefined : check);
+    const input = checkedInput(program, path, flags.isOn('dry-run') ? undefined : (file) => check(session, file));
     try {
       const records = (warnings: Warnings) => readRecords(input, warnings, options);
-      await writeKeys(session, session.client, 'import', records, policy, flags.isOn('only-missing'));
+      await writeKeys(session, session.client, 'import', records, importOptions);
     } catch (error) {
+      if (error instanceof UnknownTtlError)
+        throw new ExitError(exitCodes.invalidInput, `${printable(error.message)}. ${ttlChoices}`, { cause: error });
       const isFileProblem = error instanceof FileError || (error as NodeJS.ErrnoException).syscall !== undefined;
       if (!isFileProblem) throw session.failure(error);
       const flag = error instanceof FileError && error.suggestedKind ? ` (--kind=${error.suggestedKind})` : '';

@@ -85,7 +85,7 @@ export function destinationOf(session: Session, client: Client): Destination {
 
 const hasSymbol = (error: unknown, symbol: EtcdError['symbol']): boolean =>
   error instanceof EtcdError && error.symbol === symbol;
-const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'ErrGRPCLeaseNotFound');
+export const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'ErrGRPCLeaseNotFound');
 
 /** Tells whether a write limit rejects the write now, and will accept it later. */
 const isTooFast = (error: unknown): boolean => error instanceof EtcdError && reportsWriteRate(error.message);

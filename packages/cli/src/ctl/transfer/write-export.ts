@@ -26,7 +26,7 @@ export async function writeExport(
   origin?: LeaseOrigin,
 ): Promise<void> {
   const path = flags.text('output');
-  const exporter = new Exporter(flags.isOn('leases') ? ttls : undefined, format, origin);
+  const exporter = new Exporter(flags.isOn('leases') ? ttls : 'without', format, origin);
   const progress = new Progress(program.stderr, 'export', keyCount);
   const file = path === '' ? undefined : new OutputFile(path);
   const isShown = file === undefined && program.hasTerminal === true;
@@ -47,8 +47,7 @@ export async function writeExport(
     stopListening();
     progress.end();
   }
-  const advice = flags.isOn('leases') ? 'the lease has ended' : '--leases adds it';
-  warn(program, ...exporter.warnings.messages().map((message) => `${message}; ${advice}`));
+  warn(program, ...exporter.warnings.messages());
   if (file !== undefined) program.stderr.write(`${exporter.count} keys were written to ${path}\n`);
   else if (exporter.count === 0) {
     warn(program, 'no key has this prefix');

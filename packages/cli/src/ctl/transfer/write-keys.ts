@@ -1,6 +1,6 @@
 import { type Client, UnknownOutcomeError } from '@quorate/client';
 import { printable } from '@quorate/text-formats';
-import { Importer, type KeyRecord, type OriginalLeasePolicy, type Warnings } from '@quorate/transfer';
+import { Importer, type ImportOptions, type KeyRecord, type Warnings } from '@quorate/transfer';
 import { cleanUpOnSignal } from '../../clean-up-on-signal.ts';
 import type { Program } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
@@ -17,17 +17,15 @@ export async function writeKeys(
   client: Client,
   title: string,
   records: (warnings: Warnings) => AsyncIterable<KeyRecord>,
-  originalLeases: OriginalLeasePolicy = 'never',
-  isOnlyMissing = false,
+  options: Omit<ImportOptions, 'isDryRun' | 'onKey'>,
 ): Promise<void> {
   const { program, flags } = session;
   const isDryRun = flags.isOn('dry-run');
   const progress = new Progress(program.stderr, title, keyCount);
   let count = 0;
   const importer = new Importer(destinationOf(session, client), {
+    ...options,
     isDryRun,
-    originalLeases,
-    isOnlyMissing,
     onKey: () => progress.report(++count),
   });
   const reportPart = (cause: string, unknownKeys: number): void => {
@@ -54,7 +52,7 @@ export async function writeKeys(
   }
   warn(program, ...importer.warnings.messages());
   const { created, changed, unchanged } = importer.counts;
-  const skipped = isOnlyMissing ? `, skipped: ${importer.skippedKeys}` : '';
+  const skipped = options.isOnlyMissing ? `, skipped: ${importer.skippedKeys}` : '';
   program.stdout.write(
     `created: ${created}, changed: ${changed}, unchanged: ${unchanged}${skipped}${isDryRun ? ' (nothing was written)' : ''}\n`,
   );

@@ -218,7 +218,7 @@ dashboardSuite('the keys', {
       assert.ok(await button(page, 'Import').isDisabled());
       await choose('new: 007\nother: 2\nsame: 1');
       await page.getByLabel('Put before each key').fill('/preview/');
-      await page.getByText(/removes the lease of 1 key.*preview\/other/).waitFor();
+      await page.getByText(/keeps the present lease of 1 key.*preview\/other/).waitFor();
       assert.deepEqual(await page.locator('dialog details').allTextContents(), [
         '1 key will be created/preview/new',
         '1 key will be changed/preview/other',
@@ -237,7 +237,6 @@ dashboardSuite('the keys', {
       await open('keys?prefix=/preview/same');
       await button(page, 'Export…').click();
       await page.getByRole('combobox', { name: 'Format' }).selectOption('yaml');
-      await page.getByRole('combobox', { name: 'Leases' }).selectOption('with');
       const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export').click()]);
       assert.match(
         await readFile(await download.path(), 'utf8'),

@@ -11,7 +11,7 @@ import { KeyName, Line } from '../shell/text.tsx';
 import type { ImportSource, Preview } from './transfer.ts';
 
 const formats = { json: 'JSON Lines', yaml: 'YAML' };
-const leaseChoices = { without: 'Leave out', with: 'Include with their TTL' };
+const leaseChoices = { with: 'Include with their TTL', without: 'Leave out, so that the keys never expire' };
 const kinds: Readonly<Record<FileKind | '', string>> = {
   '': 'Detect from the content',
   export: 'export: entries with key and value',
@@ -38,15 +38,14 @@ interface ExportDialogProps {
 export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
   const { gateway } = useDashboard();
   const [format, setFormat] = useState<ExportFormat>('json');
-  const [leases, setLeases] = useState<keyof typeof leaseChoices>('without');
+  const [leases, setLeases] = useState<keyof typeof leaseChoices>('with');
   const [count, setCount] = useState<number>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
   const signal = useCloseSignal();
-  // Only the leader knows the TTL of a lease.
   const isLocal = gateway.service.value === 'local';
   const save = async () => {
     const { exportKeys } = await import('./transfer.ts');
-    const options = { revision, format, hasLeases: leases === 'with' && !isLocal, signal, onProgress: setCount };
+    const options = { revision, format, leases: isLocal ? 'unknown' : leases, signal, onProgress: setCount } as const;
     const result = await exportKeys(gateway, prefix, options);
     if (result.file.size === 0) throw new Error('There are no keys to export.');
     saveFile(format === 'json' ? 'keys.jsonl' : 'keys.yaml', result.file);
@@ -69,7 +68,7 @@ export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
       </p>
       <SelectField<ExportFormat> label="Format" value={format} onChange={setFormat} options={formats} />
       {isLocal ? (
-        <p class="message warning">Without a quorum, the file has no leases and may lack the latest changes.</p>
+        <p class="message warning">Without a quorum, the file has no TTLs and may lack the latest changes.</p>
       ) : (
         <SelectField<typeof leases> label="Leases" value={leases} onChange={setLeases} options={leaseChoices} />
       )}

@@ -29,7 +29,8 @@ interface ExportOptions extends TaskOptions {
   /** The revision to export; 0 for the current state. */
   readonly revision: number;
   readonly format: ExportFormat;
-  readonly hasLeases: boolean;
+  /** Only the leader knows the TTL of a lease, so the TTLs are `unknown` without a quorum. */
+  readonly leases: 'with' | 'without' | 'unknown';
 }
 
 export interface ImportSource {
@@ -98,9 +99,9 @@ function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
 export async function exportKeys(
   gateway: Gateway,
   prefix: ByteString,
-  { revision, format, hasLeases, onProgress, signal }: ExportOptions,
+  { revision, format, leases, onProgress, signal }: ExportOptions,
 ): Promise<{ readonly file: Blob; readonly warnings: readonly string[] }> {
-  const exporter = new Exporter(hasLeases ? clusterOf(gateway, signal).ttls : undefined, format);
+  const exporter = new Exporter(leases === 'with' ? clusterOf(gateway, signal).ttls : leases, format);
   const parts: Blob[] = [];
   for await (const { entries } of readPages(gateway, prefix, { revision, signal })) {
     // A blob keeps the text outside the memory of the page's scripts.
