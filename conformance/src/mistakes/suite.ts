@@ -3,6 +3,7 @@ import { type ServerKind, serverProgram } from '@quorate/harness';
 import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { activities } from './activities.ts';
+import { copyScenarios } from './copy-scenarios.ts';
 import { type Cell, Matrix } from './matrix.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
 import { withCluster } from './support.ts';
@@ -13,7 +14,7 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
   const isInstalled = (other: ServerKind): boolean => !report.lacks(`mistakes with ${other}`, serverProgram(other));
   const others = [kind, ...(quick ? [] : mixedKindsOf(options).filter(isInstalled))];
   const scenarios = [...singleScenarios(kind), ...others.flatMap((other) => clusterScenarios(kind, other))];
-  for (const { name, kinds, run } of scenarios) {
+  for (const { name, kinds, run } of [...scenarios, ...copyScenarios(kind, quick)]) {
     if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
   }
   if (!isInstalled('etcd37')) return;
