@@ -151,6 +151,20 @@ test('the retention keeps the snapshot before a damaged one, until a later one i
   assert.deepEqual([setup.files.has(first), setup.files.has(second ?? ''), setup.metric('losses')], [false, false, 0]);
 });
 
+test('the retention proceeds although each check takes longer than the time between two snapshots', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const store = setup.openStore();
+  async function* read(name: string) {
+    if (name.includes('/snapshots/')) await new Promise<void>((resolve) => setup.time.setTimer(1200, resolve));
+    yield* store.read(name);
+  }
+  await setup.run({ ...brief, retentionMs: 2000, snapshotIntervalMs: 400, store: { read } });
+  await setup.pass(3000);
+  const early = setup.names('snapshots');
+  await setup.pass(8000);
+  assert.deepEqual(early.filter((name) => setup.files.has(name)), []);
+});
+
 test('the last state of a replaced cluster stays with its last intact snapshot', async (t) => {
   const setup = new SimulatedSetup(t);
   const job = await setup.run(brief);

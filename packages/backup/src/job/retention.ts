@@ -77,6 +77,11 @@ export function planRetention(succession: Succession, options: RetentionOptions)
   return [ofOwn, ...ofEarlier];
 }
 
+/** Keeps more than planned: the moments from an earlier base on, or all without a base. */
+export function withBase(pruning: Pruning, base: Snapshot | undefined): Pruning {
+  return { ...pruning, base, expired: filesBefore(pruning.timeline, base) };
+}
+
 /** Returns the run time up to which moments have expired. */
 function cutoffOf({ own: { snapshots }, runMs, retentionMs }: RetentionOptions): number {
   let ageMs = 0;

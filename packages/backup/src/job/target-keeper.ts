@@ -13,7 +13,7 @@ import { DivergenceFinder } from './find-divergence.ts';
 import { loadCheckedCatalog } from './load-checked-catalog.ts';
 import { type ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
 import { proveTimeline } from './prove-timeline.ts';
-import { type Pruning, planRetention, usableSnapshots } from './retention.ts';
+import { type Pruning, planRetention, usableSnapshots, withBase } from './retention.ts';
 import type { Scope } from './scope.ts';
 import type { Session } from './session.ts';
 import type { SnapshotKeeper } from './snapshot-keeper.ts';
@@ -181,7 +181,7 @@ export class TargetKeeper {
     const { retentionMs } = this.options;
     const { damaged } = this.checker;
     for (const planned of planRetention(succession, { own, runMs: run.next(), retentionMs, damaged })) {
-      const pruning = this.leavesIntactSnapshot(planned) ? planned : { ...planned, base: undefined, expired: [] };
+      const pruning = this.checked(planned);
       const { timeline, base, expired, needless, reason } = pruning;
       await this.markExpired(pruning);
       this.scope.signal.throwIfAborted();
@@ -201,24 +201,27 @@ export class TargetKeeper {
   }
 
   /**
-   * Snapshots are removed only after a recent check of the base, and only if a later snapshot of their history is
-   * intact. This method requests the checks that are missing.
+   * Limits a pruning, so that its base has had a recent check, and a snapshot that stays is intact. This method
+   * requests the checks that are missing.
    */
-  private leavesIntactSnapshot({ timeline, base, successor, expired }: Pruning): boolean {
+  private checked(pruning: Pruning): Pruning {
     const { checker } = this;
+    const { timeline, successor = timeline, base: planned, expired } = pruning;
     const names = new Set(expired);
-    if (!timeline.stored.snapshots.some(({ name }) => names.has(name))) return true;
-    if (base !== undefined) {
-      checker.request(timeline, base);
-      if (checker.verdictOf(base) !== 'unknown') return checker.verdictOf(base) === 'intact';
+    if (!timeline.stored.snapshots.some(({ name }) => names.has(name))) return pruning;
+    let kept = usableSnapshots(successor, checker.damaged);
+    let base: Snapshot | undefined;
+    if (planned !== undefined) {
+      checker.request(timeline, planned);
+      // With frequent snapshots, each listing plans a later base than the one that has just been checked.
+      base = kept.findLast((one) => compareSnapshots(one, planned) <= 0 && checker.verdictOf(one) !== undefined);
+      if (base === undefined) return withBase(pruning, undefined);
+      kept = kept.slice(kept.indexOf(base));
     }
-    const later = usableSnapshots(successor ?? timeline, checker.damaged).filter(
-      (one) => base === undefined || compareSnapshots(one, base) > 0,
-    );
-    if (later.some((one) => checker.verdictOf(one) === 'intact')) return true;
-    const newest = later.at(-1);
-    if (newest !== undefined) checker.request(successor ?? timeline, newest);
-    return false;
+    if (kept.some((one) => checker.verdictOf(one) === 'intact')) return base ? withBase(pruning, base) : pruning;
+    const newest = kept.at(-1);
+    if (newest !== undefined) checker.request(successor, newest);
+    return withBase(pruning, undefined);
   }
 
   /** Writes into the manifest that the snapshots before the base are no longer expected. */
