@@ -42,17 +42,26 @@ const workspaceSources = (imported) => ({
 });
 
 /**
- * Gives the store for S3 only the SDK's table of partitions. The module that exports the table has side effects, which
- * would add 190 KB to a bundle.
+ * Gives the store for S3 only the SDK's table of partitions, and its rules for retries and for configured endpoints. The
+ * modules that export them have side effects, which would add 190 KB to a bundle.
  * @type {import('esbuild').Plugin}
  */
-const awsPartitions = {
-  name: 'aws-partitions',
-  setup({ onResolve }) {
+const awsRules = {
+  name: 'aws-rules',
+  setup({ onResolve, onLoad }) {
     const path = join(root, 'node_modules/@aws-sdk/core/dist-es/submodules/client/util-endpoints/lib/aws/partition.js');
     onResolve({ filter: /^@aws-sdk\/core\/client$/ }, ({ importer }) =>
       importer.endsWith('aws-hosts.ts') ? { path } : undefined,
     );
+    const modules = join(root, 'node_modules/@smithy/core/dist-es/submodules');
+    const retryRules = join(modules, 'retry/service-error-classification/service-error-classification.js');
+    onResolve({ filter: /^@smithy\/core\/retry$/ }, ({ importer }) =>
+      importer.endsWith('response-error.ts') ? { path: retryRules } : undefined,
+    );
+    onLoad({ filter: /[\\/]sdk[\\/]endpoint-rules\.ts$/ }, () => ({
+      contents: "export * from './getEndpointUrlConfig.js'; export * from './getIgnoreConfiguredEndpointUrls.js';",
+      resolveDir: join(modules, 'endpoints/middleware-endpoint/adaptors'),
+    }));
   },
 };
 
@@ -69,7 +78,7 @@ export function bundle({ plugins = [], ...options }, imported = []) {
     bundle: true,
     write: false,
     metafile: true,
-    plugins: [...plugins, awsPartitions, workspaceSources(imported)],
+    plugins: [...plugins, awsRules, workspaceSources(imported)],
     logLevel: 'warning',
   });
 }

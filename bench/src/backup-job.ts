@@ -104,11 +104,11 @@ export class BackupJob {
     this.child.signal(signal);
   }
 
-  /** @throws Error unless the job ends with the exit code 0 */
-  async stop(): Promise<void> {
+  /** @throws Error unless the job ends with this exit code, which is 1 if it cannot reach the cluster */
+  async stop(expectedExit = 0): Promise<void> {
     if (this.exit !== undefined) this.fail('has ended before SIGTERM');
     const exit = await this.child.stop('SIGTERM', stopTimeoutMs);
-    if (exit !== 0) this.fail(`ends with ${exit} after SIGTERM`);
+    if (exit !== expectedExit) this.fail(`ends with ${exit} after SIGTERM`);
   }
 
   async kill(): Promise<void> {

@@ -51,18 +51,21 @@ export async function checkKubernetes(site: DeploySite): Promise<void> {
 async function checkSnapshotJob(site: DeploySite, environment: Environment, command: string[]): Promise<void> {
   mkdirSync(site.path('snapshots'));
   symlinkSync(packagedCommand, site.path('etcdctl'));
-  for (const [name, days] of Object.entries({ 'quorate-backup-old': 8, 'quorate-backup-kept': 6, other: 8 })) {
-    const [file, seconds] = [site.path('snapshots', `${name}.db`), Date.now() / 1000 - days * 86_400];
-    writeFileSync(file, '');
-    utimesSync(file, seconds, seconds);
-  }
   const words = command.map((word) => word.replaceAll('/backup/', 'snapshots/'));
-  await site.run(...enter({ ...environment, PATH: `${site.directory}:${process.env.PATH}` }), ...words);
-  assert.deepEqual(readdirSync(site.path('snapshots')), [
-    'other.db',
-    'quorate-backup-kept.db',
-    'quorate-backup-new.db',
-  ]);
+  const files = () => readdirSync(site.path('snapshots')).filter((name) => name.endsWith('.db'));
+  const save = async () => {
+    const earlier = files();
+    await site.run(...enter({ ...environment, PATH: `${site.directory}:${process.env.PATH}` }), ...words);
+    return files().find((name) => !earlier.includes(name)) ?? assert.fail('the job has saved no snapshot');
+  };
+  const [old, kept] = [await save(), await save()];
+  writeFileSync(site.path('snapshots', 'other.db'), '');
+  for (const [name, days] of Object.entries({ [old]: 8, [kept]: 6, 'other.db': 8 })) {
+    const seconds = Date.now() / 1000 - days * 86_400;
+    utimesSync(site.path('snapshots', name), seconds, seconds);
+  }
+  const saved = await save();
+  assert.deepEqual(files().sort(), ['other.db', kept, saved].sort());
 }
 
 async function checkContinuousBackup(site: DeploySite): Promise<void> {

@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeBase64 } from '@quorate/api';
-import { type LeaseOrigin, originText, recordOf, type StoredKey, type TtlSource } from './record.ts';
+import { type LeaseOrigin, originText, type StoredKey } from './record.ts';
+import { recordOf, type TtlSource } from './record-of.ts';
 import { Warnings } from './warnings.ts';
 
 /** `json` has one object in each line, and `yaml` is a list. */

@@ -5,14 +5,6 @@ export { type Effect, Importer, type ImportOptions, UnknownTtlError } from './im
 export { LeaseTtls } from './lease-ttls.ts';
 export type { OriginalLeasePolicy } from './original-leases.ts';
 export { type ReadOptions, readRecords } from './read-records.ts';
-export {
-  endedLeaseSeconds,
-  type FileKind,
-  fileKinds,
-  type KeyRecord,
-  type LeaseOrigin,
-  recordOf,
-  type StoredKey,
-  type TtlSource,
-} from './record.ts';
+export { type FileKind, fileKinds, type KeyRecord, type LeaseOrigin, type StoredKey } from './record.ts';
+export { endedLeaseSeconds, recordOf } from './record-of.ts';
 export { Warnings } from './warnings.ts';

@@ -29,7 +29,7 @@ export function faultsOf(soak: Soak): [string, () => Promise<void>][] {
     },
     'the server is killed': () => machine.kill().then(() => startAll([machine])),
     async 'the cluster is restored while the job is stopped'() {
-      await restoreCluster(soak, () => soak.job.stop());
+      await restoreCluster(soak, () => soak.job.stop(1));
       await soak.startJob();
     },
     async 'the cluster is restored while the job is paused'() {

@@ -49,7 +49,7 @@ async function runAndCheck(soak: Soak, options: Options, readFlags: string[], lo
   }
   const damaged = await writeVerifiedSegment(soak);
   await soak.endHistory();
-  await soak.job.stop();
+  await soak.job.stop(1);
   log('the load has ended');
 
   const periods = await soak.deps.store.target.periods();

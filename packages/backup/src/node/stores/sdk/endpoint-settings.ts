@@ -1,19 +1,12 @@
 import { messageOf } from '@quorate/base';
-// The SDK exports these rules only bound to `process.env` and to its own parser. But each store has its own variables,
-// and that parser misses profiles that the AWS CLI finds, which would send the backup to AWS.
-// @ts-expect-error The types of the module are in another folder.
-import { getEndpointUrlConfig } from '../../../../../../node_modules/@smithy/core/dist-es/submodules/endpoints/middleware-endpoint/adaptors/getEndpointUrlConfig.js';
-// @ts-expect-error The types of the module are in another folder.
-import { ignoreConfiguredEndpointUrlsConfigSelectors } from '../../../../../../node_modules/@smithy/core/dist-es/submodules/endpoints/middleware-endpoint/adaptors/getIgnoreConfiguredEndpointUrls.js';
 import { type AwsProfile, type Env, variable } from '../aws-profile.ts';
 import { targetError } from '../store-error.ts';
-
-type Values = Readonly<Record<string, string>>;
-
-interface Selectors<Value> {
-  environmentVariableSelector(env: Values): Value | undefined;
-  configFileSelector(profile: Values, sections: Readonly<Record<string, Values>>): Value | undefined;
-}
+import {
+  getEndpointUrlConfig,
+  ignoreConfiguredEndpointUrlsConfigSelectors,
+  type Selectors,
+  type Values,
+} from './endpoint-rules.ts';
 
 /** Returns the address that the variables or the profile give for a service, unless they also say to ignore it. */
 export function configuredEndpoint(service: 's3' | 'sts', env: Env, profile: AwsProfile): string | undefined {
@@ -28,9 +21,9 @@ export function configuredEndpoint(service: 's3' | 'sts', env: Env, profile: Aws
     );
   };
   try {
-    if (select<boolean>(ignoreConfiguredEndpointUrlsConfigSelectors, (text) => text.toLowerCase())) return undefined;
+    if (select(ignoreConfiguredEndpointUrlsConfigSelectors, (text) => text.toLowerCase())) return undefined;
   } catch (error) {
     throw targetError(messageOf(error));
   }
-  return select<string>(getEndpointUrlConfig(service));
+  return select(getEndpointUrlConfig(service));
 }
