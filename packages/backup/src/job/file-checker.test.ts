@@ -162,7 +162,10 @@ test('the retention proceeds although each check takes longer than the time betw
   await setup.pass(3000);
   const early = setup.names('snapshots');
   await setup.pass(8000);
-  assert.deepEqual(early.filter((name) => setup.files.has(name)), []);
+  assert.deepEqual(
+    early.filter((name) => setup.files.has(name)),
+    [],
+  );
 });
 
 test('the last state of a replaced cluster stays with its last intact snapshot', async (t) => {
