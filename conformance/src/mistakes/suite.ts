@@ -5,8 +5,9 @@ import { BackupSite } from '../backup/backup-site.ts';
 import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { activities } from './activities.ts';
-import { everydayIncidents } from './everyday-incidents.ts';
 import { backupIncidents } from './backup-incidents.ts';
+import { copyScenarios } from './copy-scenarios.ts';
+import { everydayIncidents } from './everyday-incidents.ts';
 import { type Cell, Matrix } from './matrix.ts';
 import { runRestoreIncidents } from './restore-incidents.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
@@ -19,7 +20,8 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
   const isInstalled = (other: ServerKind): boolean => !report.lacks(`mistakes with ${other}`, serverProgram(other));
   const others = [kind, ...(quick ? [] : mixedKindsOf(options).filter(isInstalled))];
   const scenarios = [...singleScenarios(kind), ...others.flatMap((other) => clusterScenarios(kind, other))];
-  for (const { name, kinds, run } of [...scenarios, ...everydayIncidents(kind, isInstalled('etcd37'), quick)]) {
+  scenarios.push(...everydayIncidents(kind, isInstalled('etcd37'), quick), ...copyScenarios(kind, quick));
+  for (const { name, kinds, run } of scenarios) {
     if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
   }
   const newSite = () => new BackupSite(scratchDir('mistakes'));

@@ -1,5 +1,3 @@
-import type { LeaseTtls } from './lease-ttls.ts';
-
 export const fileKinds = ['export', 'etcdctl', 'consul', 'tree', 'env'] as const;
 
 /** Tells how the content of a file maps to keys. In a `tree`, the names of nested or flat objects are the keys. */
@@ -38,10 +36,4 @@ export const originText = ({ clusterId, revision }: LeaseOrigin): string => `${c
 export function parseOrigin(text: string): LeaseOrigin | undefined {
   const [, cluster, revision] = /^([\da-f]{1,16})@([1-9]\d{0,15})$/.exec(text) ?? [];
   return cluster === undefined ? undefined : { clusterId: BigInt(`0x${cluster}`), revision: Number(revision) };
-}
-
-/** @param ttls is undefined if leases are not transferred */
-export async function recordOf({ key, value, lease }: StoredKey, ttls: LeaseTtls | undefined): Promise<KeyRecord> {
-  if (lease === 0n) return { key, value, lease: undefined };
-  return { key, value, lease: { id: lease.toString(16), ttlSeconds: await ttls?.secondsOf(lease) } };
 }
