@@ -134,25 +134,29 @@ const fileUrlBanner = "const fileUrl = require('node:url').pathToFileURL(__filen
 
 /**
  * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names
- * of the sources in JSON, then two numbers of 16 bits for each line of the bundled file.
+ * of the sources in JSON, then two numbers of 16 bits for each line of the bundled file. Also returns the code without
+ * indentation, which is an eighth of its size.
  * @param {string} sourceMap
  * @param {string} bundled
  * @param {string} folder
  */
-function positionTable(sourceMap, bundled, folder) {
+function withPositionTable(sourceMap, bundled, folder) {
   const payload = JSON.parse(sourceMap);
   const map = new SourceMap(payload);
   const lines = bundled.split('\n');
   const numbers = Buffer.alloc(lines.length * 4);
   for (const [index, line] of lines.entries()) {
-    const entry = map.findEntry(index, line.search(/\S|$/));
+    const column = line.search(/\S|$/);
+    const entry = map.findEntry(index, column);
     if (!('originalLine' in entry) || entry.originalSource === undefined || entry.generatedLine !== index) continue;
     numbers.writeUInt16LE(payload.sources.indexOf(entry.originalSource), index * 4);
     numbers.writeUInt16LE(entry.originalLine + 1, index * 4 + 2);
+    // A token begins here, so the spaces before it are no part of a template literal.
+    if (entry.generatedColumn === column) lines[index] = line.slice(column);
   }
   /** @type {string[]} */
   const sources = payload.sources.map((source) => relative(root, resolve(folder, source)).replaceAll('\\', '/'));
-  return Buffer.concat([Buffer.from(`${JSON.stringify(sources)}\n`), numbers]);
+  return { code: lines.join('\n'), table: Buffer.concat([Buffer.from(`${JSON.stringify(sources)}\n`), numbers]) };
 }
 
 /**
@@ -210,13 +214,11 @@ async function bundleWithPositions(folder, { plugins = [], ...options }, importe
   // The table of positions makes esbuild's comments with the names of the sources needless. Their lines stay.
   const withoutNames = (/** @type {string} */ code) =>
     code.replace(/^\/\/ (.+)$/gm, (line, name) => (Object.hasOwn(metafile.inputs, name) ? '' : line));
-  for (const { path, text } of outputFiles) {
-    if (!path.endsWith('.map')) files.set(path, Buffer.from(withoutNames(text)));
-    else {
-      const bundled = path.slice(0, -'.map'.length);
-      const file = outputFiles.find((candidate) => candidate.path === bundled);
-      files.set(`${bundled}.positions`, positionTable(text, file?.text ?? '', folder));
-    }
+  const texts = new Map(outputFiles.map(({ path, text }) => [path, text]));
+  for (const [path, text] of texts) {
+    if (path.endsWith('.map')) continue;
+    const { code, table } = withPositionTable(texts.get(`${path}.map`) ?? '', text, folder);
+    files.set(path, Buffer.from(withoutNames(code))).set(`${path}.positions`, table);
   }
   return { files, inputs: [...Object.keys(metafile.inputs), ...workerInputs] };
 }
