@@ -3,6 +3,7 @@ import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { nodeClock, sleep, timeoutSignal } from '@quorate/base/node';
 import { AuthenticationError, type Client, PermissionDeniedError } from '@quorate/client';
 import { endedLeaseSeconds } from '@quorate/transfer';
+import { patiently } from './sides.ts';
 
 const { LeaseKeepAlive } = services.Lease.methods;
 
@@ -55,10 +56,16 @@ export class MirroredLeases {
     let copy = this.copies.get(lease);
     if (copy === undefined) {
       // If the lease has ended, the watch will soon deliver the delete.
-      const { grantedSeconds } = await this.deps.source.leases.timeToLive(lease);
+      const { grantedSeconds } = await this.deps.source.leases.timeToLive(lease, patiently);
       const ttlSeconds = grantedSeconds > 0 ? grantedSeconds : endedLeaseSeconds;
       const dueMs = nodeClock.nowMs() + (ttlSeconds * 1000) / 3;
-      copy = { id: await this.deps.target.leases.grantOnce(ttlSeconds), ttlSeconds, dueMs, keys: new Set(), uses: 0 };
+      copy = {
+        id: await this.deps.target.leases.grantOnce(ttlSeconds, patiently),
+        ttlSeconds,
+        dueMs,
+        keys: new Set(),
+        uses: 0,
+      };
       this.copies.set(lease, copy);
     }
     copy.uses++;
@@ -72,7 +79,8 @@ export class MirroredLeases {
     const keys: Uint8Array[] = [];
     for (const lease of new Set(leases)) {
       const copy = this.copies.get(lease);
-      if (copy === undefined || (await this.deps.target.leases.timeToLive(copy.id)).grantedSeconds > 0) continue;
+      if (copy === undefined || (await this.deps.target.leases.timeToLive(copy.id, patiently)).grantedSeconds > 0)
+        continue;
       for (const key of this.drop(lease, copy)) keys.push(key);
     }
     return keys;

@@ -12,6 +12,9 @@ export interface Sides {
   readonly target: Side;
 }
 
+/** A running mirror waits for a cluster that is out of reach, as etcd's does. */
+export const patiently = { timeoutMs: 2 ** 31 - 1 } as const;
+
 export type Entry = Pick<mvccpb.KeyValue, 'key' | 'value' | 'lease' | 'modRevision'>;
 
 export const renamed = (key: Uint8Array, from: Side, to: Side): Uint8Array =>

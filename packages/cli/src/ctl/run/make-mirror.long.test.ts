@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Client } from '@quorate/client';
-import { Child, scratchDir, waitUntil } from '@quorate/harness';
+import { Child, freePort, scratchDir, waitUntil } from '@quorate/harness';
 import { startInMemory } from '../../testing/servers.ts';
 
 const bundle = fileURLToPath(new URL('../../bundle/ctl.cjs', import.meta.url));
@@ -143,4 +143,23 @@ test('a mirrored key lives as long as its lease at the source, and expires witho
   assert.ok(![undefined, second].includes(await leaseOf('k/late')));
   await kill(mirror);
   await waitUntil('the end of the leases', timeoutMs, async () => (await keysOf(target)).length === 1);
+});
+
+test('a mirror waits for a destination that is down for longer than its timeout', async (t) => {
+  const { members, source, start } = await setUp(t);
+  const options = { dataDir: scratchDir('mirror'), clientUrls: [`http://127.0.0.1:${await freePort()}`] };
+  const startTarget = () => startInMemory(t, { ...options, inMemory: false });
+  members.target = await startTarget();
+  const child = start('--command-timeout=1s');
+  const whenTargetHas = (key: string) =>
+    waitUntil('the copy', timeoutMs, async () => (await keysOf(members.target.client())).includes(key));
+  await source.put('k/a', '');
+  await whenTargetHas('a');
+  await members.target.stop();
+  await source.put('k/b', '');
+  await source.put('k/leased', '', { ttlSeconds: 60 });
+  assert.equal(await child.waitForOutput(() => child.stderr.includes('Error'), 2_000), false);
+  members.target = await startTarget();
+  await whenTargetHas('leased');
+  assert.deepEqual(await keysOf(members.target.client()), ['a', 'b', 'leased']);
 });
