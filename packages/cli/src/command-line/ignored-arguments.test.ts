@@ -18,6 +18,12 @@ test('a command refuses words that it would drop or misread', () => {
 });
 
 test('a command accepts words with one meaning', () => {
-  for (const line of ['put k true', 'put k true --prev-kv', 'put k v --prev-kv true', 'watch k -- run --prefix true x'])
+  for (const line of [
+    'lease list ',
+    'put k true',
+    'put k true --prev-kv',
+    'put k v --prev-kv true',
+    'watch k -- run --prefix true x',
+  ])
     assert.equal(problemOf(line), undefined, line);
 });

@@ -12,7 +12,8 @@ export function argumentMistake(found: FoundCommand, read: ReadFlags): ArgumentM
   const { command, path } = found;
   // If the usage has `--`, the words after it are a program to run.
   const own = command.usage?.includes('[--]') ? read.args.slice(0, read.argsBeforeDashes) : read.args;
-  const ignored = own.slice(command.usedArguments?.count ?? own.length);
+  // An empty word comes from an empty variable of a script.
+  const ignored = own.slice(command.usedArguments?.count ?? own.length).filter((word) => word !== '');
   const detached = detachedValues(found);
   const [first] = detached;
   // The switch is on, as the person wants it, and the word changes nothing.

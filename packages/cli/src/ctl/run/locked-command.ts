@@ -89,6 +89,7 @@ const signalTexts: Readonly<Record<string, string>> = {
   SIGHUP: 'hangup',
   SIGINT: 'interrupt',
   SIGKILL: 'killed',
+  SIGPIPE: 'broken pipe',
   SIGSEGV: 'segmentation fault',
   SIGTERM: 'terminated',
 };
