@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { BackupJob } from '@quorate/bench/backup-job';
 import type { Machine } from '../autopilot/machine.ts';
 import type { BackupSite } from './backup-site.ts';
-import { restoreCluster, startEmpty } from './new-history.ts';
+import { latestUsersFlags, restoreCluster, startEmpty } from './new-history.ts';
 import { frequentSnapshots, moreSnapshots, nextTimeline, save } from './progress.ts';
 import { addUser, request, usersOf, write } from './requests.ts';
 import type { BackupScenario } from './scenario.ts';
@@ -24,7 +24,7 @@ async function keepNewestUsers(site: BackupSite): Promise<void> {
   await request(machine, 'Auth.UserDelete', { name: 'deleted' });
   await moreSnapshots(target, timeline, 1, knownAfterJump);
   await job.stop();
-  await restoreCluster(site, [machine]);
+  await restoreCluster(site, [machine], ...latestUsersFlags(site));
   assert.deepEqual(await usersOf(machine), ['kept']);
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { run, waitUntil } from '@quorate/harness';
 import { TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { BackupSite } from './backup-site.ts';
-import { restoreCluster } from './new-history.ts';
+import { latestUsersFlags, restoreCluster } from './new-history.ts';
 import { frequentSnapshots, logEntries, nextTimeline, reactionTimeoutMs, save, saveThree } from './progress.ts';
 import { addUser, usersOf } from './requests.ts';
 import type { BackupScenario } from './scenario.ts';
@@ -44,7 +44,7 @@ async function saveUsersAtStop(site: BackupSite): Promise<void> {
   await save(job, machine, 'value');
   await addUser(machine, 'late');
   await job.stop();
-  await restoreCluster(site, [machine]);
+  await restoreCluster(site, [machine], ...latestUsersFlags(site));
   assert.deepEqual(await usersOf(machine), ['late']);
 }
 

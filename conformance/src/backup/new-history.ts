@@ -46,3 +46,6 @@ export async function startEmpty(machine: Machine, ...flags: readonly string[]):
   machine.start(...flags);
   await startAll([machine]);
 }
+
+/** etcd 3.4 does not report each change of its users, so a restore of its users needs a choice. */
+export const latestUsersFlags = ({ kind }: BackupSite): string[] => (kind === 'etcd34' ? ['--users-from=latest'] : []);

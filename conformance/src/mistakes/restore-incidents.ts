@@ -56,6 +56,36 @@ function snapshotRestore(file: string, machine: Machine, cluster: readonly Machi
   return command.replace('--data-dir=DIRECTORY', restoreFlags(machine, cluster).join(' '));
 }
 
+/** Runs the first restore of several members. @returns the flags that it prints for all members */
+async function printedBump(site: BackupSite, line: string): Promise<string> {
+  const { exit, stderr } = await type(site, line);
+  assert.notEqual(exit, 0);
+  return /--bump-revision=\d+ --mark-compacted/.exec(stderr)?.[0] ?? assert.fail(stderr);
+}
+
+async function restoreBackupAfterSnapshot(site: BackupSite): Promise<void> {
+  const machine = await site.startSingle();
+  const job = await site.startJob(machine);
+  await save(job, machine, 'saved');
+  await job.stop();
+  const file = join(site.directory, 'snapshot.db');
+  await succeed(site, `quorate ctl --endpoints=${machine.endpoint} snapshot save ${file}`);
+  const restores = [
+    () => machine.recover(`--keep=${file}`),
+    () => machine.recover(`--keep=${site.target.location}`),
+    () => succeed(site, snapshotRestore(file, machine, [machine])),
+    () => succeed(site, backupRestore(site, machine)),
+  ];
+  let seen = 0;
+  for (const restore of restores) {
+    await replaceVolume(machine);
+    await restore();
+    await startAll([machine]);
+    assert.ok((await revisionOf(machine)) > seen);
+    seen = await write(machine, 'not saved');
+  }
+}
+
 async function restoreAfterEmptyStart(site: BackupSite): Promise<void> {
   const machine = await site.startSingle();
   const job = await site.startJob(machine);
@@ -109,10 +139,9 @@ async function restoreSnapshotUnderWatcher(site: BackupSite): Promise<void> {
   const original = await write(source, 'not saved');
   const restore = async (cluster: readonly [Machine, ...Machine[]], seen: number) => {
     await killAll(cluster);
-    for (const machine of cluster) {
-      await replaceVolume(machine);
-      await succeed(site, snapshotRestore(file, machine, cluster));
-    }
+    for (const machine of cluster) await replaceVolume(machine);
+    const flags = cluster.length > 1 ? await printedBump(site, snapshotRestore(file, cluster[0], cluster)) : '';
+    for (const machine of cluster) await succeed(site, `${snapshotRestore(file, machine, cluster)} ${flags}`);
     await startRestored(cluster);
     const revisions = await Promise.all(cluster.map(revisionOf));
     assert.ok(new Set(revisions).size === 1 && Math.min(...revisions) > seen, `${revisions} follow ${seen}`);
@@ -123,7 +152,8 @@ async function restoreSnapshotUnderWatcher(site: BackupSite): Promise<void> {
   };
   await restore([source], await restore([source], original));
   await source.stop();
-  await restore(await site.addThree(timingFlags), original);
+  const three = await site.addThree(timingFlags);
+  await restore(three, await restore(three, original));
 }
 
 async function restoreDatabaseAfterKill(site: BackupSite): Promise<void> {
@@ -146,7 +176,8 @@ async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
   await succeed(site, `quorate ctl --endpoints=${first.endpoint} snapshot save ${file}`);
   await write(first, 'later');
   await replaceVolume(first);
-  await succeed(site, snapshotRestore(file, first, cluster));
+  const command = snapshotRestore(file, first, cluster);
+  await succeed(site, `${command} ${await printedBump(site, command)}`);
   first.start();
   await first.expectLog(/cluster ID mismatch/);
   await first.stop();
@@ -158,6 +189,7 @@ async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
 
 const incidents: readonly BackupScenario[] = [
   { name: 'restore: a member has started empty', quickWith: 'quorate', run: restoreAfterEmptyStart },
+  { name: 'restore: backups and snapshots are restored in turn', run: restoreBackupAfterSnapshot },
   { name: 'restore: an administrator was deleted after the moment', run: restoreBeforeDeletedUser },
   { name: 'restore: clients have seen revisions after the snapshot', run: restoreSnapshotUnderWatcher },
   { name: 'restore: the database of a killed member lacks writes', quickWith: 'etcd37', run: restoreDatabaseAfterKill },

@@ -15,7 +15,7 @@ export {
 } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
 export { type FilesSummary, summarizeFiles } from './command/summarize-files.ts';
-export { type Plan, type Verdict, withRevision } from './command/verdict.ts';
+export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';

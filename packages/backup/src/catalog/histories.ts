@@ -3,7 +3,7 @@ import { periodsOf, spanOf } from './periods.ts';
 import { Succession } from './succession.ts';
 import { type Timeline, withArchivedFiles } from './timeline.ts';
 
-/** A restore raises the revision by a multiple of this number. */
+/** A restore of several members raises the revision by a multiple of this number. */
 export const bumpStep = 1_000_000_000;
 
 /**
@@ -53,8 +53,9 @@ export class Histories {
     // No cluster gets near the raised revision by its own writes, least of all a cluster that has started empty.
     // `quorate recover --keep` adds a second step to a restored database.
     return this.restores.some(({ revision, bump }) => {
-      const [low, high] = [revision + bump - bumpStep / 2, revision + bump + 1.5 * bumpStep];
-      return entry.revision <= low && revisions.some((one) => low < one && one < high);
+      // A database without keys starts one revision lower.
+      const [low, high] = [revision + bump - 1, revision + bump + 1.5 * bumpStep];
+      return Math.max(entry.revision, bumpStep / 2) < low && revisions.some((one) => low <= one && one < high);
     });
   }
 }

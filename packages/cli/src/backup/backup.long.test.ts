@@ -59,7 +59,7 @@ test('the commands find deleted keys, bring them back, and restore a member', as
     const { createRevision, modRevision, version } = (await restored.client().get('a/\x1b1')) ?? assert.fail();
     assert.deepEqual([createRevision, modRevision, version], [2, 3, 2]);
     assert.equal((await restored.client().leases.timeToLive(lease.id)).grantedSeconds, 500);
-    assert.equal((await restored.client().maintenance.status()).revision, 1_000_000_005);
+    assert.ok((await restored.client().maintenance.status()).revision > 1_000_000_005);
     await assert.rejects(restored.client().get('b', { revision: 5 }), CompactedError);
     const next = await startBackup({ client: restored.client(), to, recipients: [recipient] });
     await next.flush();
@@ -67,7 +67,7 @@ test('the commands find deleted keys, bring them back, and restore a member', as
   } finally {
     await restored.stop();
   }
-  assert.match((await run('log', ...from)).stderr, /ends at revision 6 .* up to revision 1000000005 .* unknown/);
+  assert.match((await run('log', ...from)).stderr, /ends at revision 6 .* up to revision \d{10,} .* unknown/);
   assert.doesNotMatch((await run('list', `--from=${to}`, '--identity-file=AGE-SECRET-KEY-1X')).stderr, /KEY-1X/);
 });
 

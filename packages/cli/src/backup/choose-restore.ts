@@ -30,8 +30,8 @@ export interface RestoreCaller {
   readonly cluster: readonly string[];
   /** The name of the member to restore. */
   readonly member: string;
-  /** The highest revision that the caller has found outside the backup. The bump leads far above it. */
-  readonly highestRevision?: number;
+  /** Other members are restored too, perhaps at the same time, and must get the same bump. */
+  readonly hasPeers?: boolean;
   /** The caller may discard the database, so `write` does not record the restore in the backup. */
   readonly isTentative?: boolean;
 }
@@ -76,14 +76,14 @@ export async function chooseRestore(source: Source, flags: FlagValues, caller: R
     restoreOf(period.timeline.id, revision, caller.cluster, caller.member);
   const withRestore = <Result>(asked: Moment, work: (restore: RestorePlan, clockBump: number) => Promise<Result>) =>
     withChoices(caller.command, moment, () =>
-      withSettledPlan(source, asked, restores ?? [], async (keysPlan, { later, highestRevision }) => {
+      withSettledPlan(source, asked, restores ?? [], async (keysPlan, { later, highestRevision: highest }) => {
         const users = await settleUsers(source, keysPlan, asked, later);
         const plan = { ...keysPlan, usersFrom: users.snapshot };
-        const highest = Math.max(highestRevision, caller.highestRevision ?? 0);
         const highestStart = Math.max(highest, ...(restores ?? []).map(({ revision, bump }) => revision + bump));
-        // Without a record of each restore, only the clock keeps the revisions of two restores apart.
+        // Only the clock also leads above the restores without a record, such as those of snapshot files.
         const clockBump = givenBump ?? clockRevision(source.clock.wallMs(), highestStart) - plan.revision;
-        const bump = givenBump ?? (restores ? chooseBump(recordOf(plan), restores, highest) : clockBump);
+        const bump =
+          givenBump ?? (restores && caller.hasPeers ? chooseBump(recordOf(plan), restores, highest) : clockBump);
         return work({ plan, users, bump }, clockBump);
       }),
     );
@@ -94,9 +94,9 @@ export async function chooseRestore(source: Source, flags: FlagValues, caller: R
       if (bump > 0 && caller.isTentative !== true) await recordRestore(source.store, { ...recordOf(plan), bump });
       return bump;
     } catch (error) {
-      const effect = givenBump === undefined ? ', so its revision comes from the clock' : '';
+      const effect = givenBump === undefined && caller.hasPeers ? ', so its revision comes from the clock' : '';
       source.note(`The restore cannot be recorded in the backup${effect}: ${messageOf(error)}`);
-      return clockBump;
+      return caller.hasPeers ? clockBump : bump;
     }
   };
   // A job that still runs must not move the latest moment between the plan and the write.

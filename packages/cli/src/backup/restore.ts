@@ -24,6 +24,7 @@ export function restore(invocation: Invocation): Promise<void> {
       command: commandWithoutMoment(invocation),
       cluster: [...flags.list('initial-cluster').toSorted(), flags.text('initial-cluster-token')],
       member: flags.text('name'),
+      hasPeers: hasPeers(flags),
     });
     const written = await writeDirectory(invocation, source, chosen);
     const { plan, bump, changes, users } = written;
@@ -75,7 +76,7 @@ function report({ flags }: Invocation, moment: Moment, { plan, users, bump, chan
     `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of ${usersOrigin}, and ${changes} later changes.`,
   ];
   if (bump > 0) lines.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
-  if (bump > bumpStep && !flags.isSet('bump-revision')) {
+  if (hasPeers(flags) && bump > bumpStep && !flags.isSet('bump-revision')) {
     lines.push(
       'This is above any earlier restore. A member of an earlier restore needs the flags that its first member has printed.',
     );

@@ -10,7 +10,6 @@ import {
   planRecovery,
   summarizeFiles,
   type Verdict,
-  withRevision,
 } from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
 import type { MemberConfig } from 'quorate/config';
@@ -104,9 +103,9 @@ async function run(
     await recovery.checkSpace(verdict);
     if (options.isDryRun === true) return say(invocation, 'Nothing was changed, because of --dry-run.');
     if (!invocation.flags.isOn('yes')) await confirm(invocation, recovery, verdict);
-    const revision = verdict.revision && (await record?.(verdict.revision));
+    if (verdict.revision) await record?.(verdict.revision);
     writeSummary(invocation, findings, true);
-    const { aside, report } = await recovery.carryOut(findings, revision ? withRevision(verdict, revision) : verdict);
+    const { aside, report } = await recovery.carryOut(findings, verdict);
     const reportLines =
       report === undefined ? [] : [`The report ${report} lists the lost revisions and the doubtful keys.`];
     const done = `Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`;

@@ -53,12 +53,14 @@ test('one command restores a revision, and only a plan that runs is recorded in 
   const flags = [`--keep=${backup}`, '--revision=3'];
   assert.match(await recover([...flags, '--dry-run']), /Plan: restore revision 3 of .*exit 0$/s);
   assert.equal(existsSync(join(backup, 'restores')), false);
+  const least = clockRevision(Date.now(), 0);
   assert.match(await recover(flags, 'y\n'), /Done\..*exit 0$/s);
-  assert.deepEqual(await read(), { value: 'three', revision: 1_000_000_004 });
+  const { value, revision } = await read();
+  assert.deepEqual([value, revision >= least], ['three', true]);
   assert.equal(readdirSync(join(backup, 'restores')).length, 1);
 });
 
-test('the revision comes from the clock if the backup cannot record the recovery', async () => {
+test('the revision also comes from the clock if the backup cannot record the recovery', async () => {
   const { backup, recover, read } = await prepare();
   symlinkSync(join(backup, 'missing', 'folder'), join(backup, 'restores'));
   const least = clockRevision(Date.now(), 0);

@@ -10,7 +10,7 @@ import {
   writeDatabase,
 } from '@quorate/backup/parts';
 import { hasCode, messageOf } from '@quorate/base';
-import { type BackupMoment, clockRevision } from '@quorate/recovery';
+import { type BackupMoment, clockRevision, revisionGap } from '@quorate/recovery';
 import type { ContinuousBackup } from 'quorate/parts';
 import { chooseRestore } from '../backup/choose-restore.ts';
 import { momentFlags } from '../backup/moment-flags.ts';
@@ -22,11 +22,8 @@ import { repeatCommand } from './repeat-command.ts';
 export interface OpenBackup extends ContinuousBackup {
   /** Clients may have seen this revision. */
   readonly highestRevision: number;
-  /**
-   * Records the first revision of the new cluster, so that a later restore begins above it.
-   * @returns the revision to use, which is higher if the backup is read-only
-   */
-  record(revision: number): Promise<number>;
+  /** Records the first revision of the new cluster, so that a later restore knows that cluster. */
+  record(revision: number): Promise<void>;
 }
 
 /** @param isChosen the operator wants the data of the backup, whatever the member has */
@@ -51,13 +48,11 @@ export function withBackup(
   return withSource(invocation, open, location);
 }
 
+/** The plan adds the gap. Only the clock also leads above the restores without a record. */
 async function readHighestRevision(source: Source): Promise<number> {
   const saved = (await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision);
-  const restored = await loadRestores(source.store).then(
-    (records) => records.map(({ revision, bump }) => revision + bump),
-    () => [clockRevision(source.clock.wallMs(), 0)],
-  );
-  return Math.max(...saved, ...restored);
+  const restored = (await loadRestores(source.store).catch(() => [])).map(({ revision, bump }) => revision + bump);
+  return clockRevision(source.clock.wallMs(), Math.max(0, ...saved, ...restored)) - revisionGap;
 }
 
 /**
@@ -105,14 +100,11 @@ async function writeRevision(source: Source, timeline: string, revision: number,
   }
 }
 
-async function record({ store, clock, note }: Source, revision: number): Promise<number> {
+async function record({ store, note }: Source, revision: number): Promise<void> {
   try {
     // No other member is restored with this one, so only the sum of the revision and the bump matters.
     await recordRestore(store, { ...restoreOf('', 1, [], ''), bump: revision - 1 });
-    return revision;
   } catch (error) {
-    const raised = Math.max(revision, clockRevision(clock.wallMs(), 0));
-    note(`The recovery cannot be recorded in the backup, so the revision jumps to ${raised}: ${messageOf(error)}`);
-    return raised;
+    note(`The recovery cannot be recorded in the backup: ${messageOf(error)}`);
   }
 }

@@ -12,7 +12,6 @@ import {
 import { applyLogToCopy, restoreSnapshot } from 'quorate/parts';
 import { badArguments, onlyArgument } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
-import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { consoleLog } from './console-log.ts';
@@ -49,7 +48,7 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
     const ownLog = skipsHashCheck ? await findOwnLog(deps, await realpath(source).catch(() => source)) : undefined;
     let notes: readonly string[] = [];
     const settleCluster = async (path: string) => {
-      const settled = await settle(deps, flags, path, ownLog);
+      const settled = await settle(deps, invocation, path, ownLog);
       notes = settled.notes;
       return { member: await newMemberOf(flags, clock, logger, settled.origin), bumpRevision: settled.bump };
     };
@@ -84,7 +83,8 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
  * @returns also a text for the cluster's token, so that members with different states reject each other. etcd
  * members would otherwise form one cluster with members that etcd's tool has restored without a bump
  */
-async function settle(deps: NewMemberDeps, flags: FlagValues, path: string, ownLog: OwnLog | undefined) {
+async function settle(deps: NewMemberDeps, invocation: Invocation, path: string, ownLog: OwnLog | undefined) {
+  const { flags } = invocation;
   const lastIndex = ownLog?.hasLaterWrites === true ? await applyLogToCopy(deps, ownLog, path) : undefined;
   const notes = lastIndex === undefined ? [] : ['The last writes come from the write-ahead log beside the database.'];
   const givenBump =
@@ -97,12 +97,16 @@ async function settle(deps: NewMemberDeps, flags: FlagValues, path: string, ownL
   const bump = givenBump ?? (hasPeers(flags) ? revisionGap : clockBump);
   if (givenBump === undefined) {
     notes.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
-    if (hasPeers(flags)) {
-      notes.push(
-        'If clients have used a cluster that was restored after this snapshot was saved, restore all members with ' +
-          `--bump-revision=${Math.max(clockBump, 2 * revisionGap)} --mark-compacted instead.`,
+    const safeFlags = `--bump-revision=${Math.max(clockBump, 2 * revisionGap)} --mark-compacted`;
+    // etcd's tests restore several members without these flags.
+    if (hasPeers(flags) && invocation.path.startsWith('quorate '))
+      throw badArguments(
+        `all members need the same new revision, above that of any earlier restore. Nothing is restored. Add these flags here and for each other member:\n  ${safeFlags}`,
       );
-    }
+    if (hasPeers(flags))
+      notes.push(
+        `If clients have used a cluster that was restored after this snapshot was saved, restore all members with ${safeFlags} instead.`,
+      );
   }
   return { bump, origin: hasPeers(flags) ? ` ${revision} ${bump} ${lastIndex ?? ''}` : '', notes };
 }

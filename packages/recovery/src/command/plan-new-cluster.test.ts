@@ -244,7 +244,12 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
     ],
     /\| Writes after revision 5 are lost\. \| The revision jumps to 1000000005[^|]* \| Writes that only [^|]*$/,
   ],
-  ['salvages a damaged snapshot', [empty, [], keep(elsewhere(lostDatabase), 'snapshot')], /needs a salvage/],
+  ['refuses a damaged snapshot', [empty, [], keep(elsewhere(lostDatabase), 'snapshot')], /is damaged.*add --salvage/],
+  [
+    'salvages a damaged snapshot on request',
+    [empty, [], { ...keep(elsewhere(lostDatabase), 'snapshot'), wantsSalvage: true }],
+    /needs a salvage/,
+  ],
   ['refuses an empty snapshot', [empty, [], keep(elsewhere(empty), 'snapshot')], /is no usable database: it is empty/],
   ['restores the database of a removed member', keepOwn(copy({ members: [member(2)] })), /^restore source=\/data/],
   [

@@ -169,8 +169,11 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
   const { damage, database } = contents;
   const serving = findServingCluster(findings);
   if (serving !== undefined) return serving;
-  if (findings.choice?.kind === 'snapshot' && (findings.wantsSalvage || damage !== undefined))
-    return planSalvagedCluster(findings, copy);
+  if (findings.choice?.kind === 'snapshot' && findings.wantsSalvage) return planSalvagedCluster(findings, copy);
+  if (findings.choice?.kind === 'snapshot' && damage !== undefined)
+    return refused(
+      `The snapshot is damaged, incomplete or compressed: ${damage.text}. Use another copy of it. To continue with what is intact in this file, which may lack keys and users or have wrong values, add --salvage.`,
+    );
   if (database === undefined)
     return refused(`${layout.database} is no usable database: ${damage?.text ?? 'it is empty'}`);
   const revisionBump = revisionGap + Math.max(0, highestRevision(findings) - database.revision);

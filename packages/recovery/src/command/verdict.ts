@@ -54,14 +54,6 @@ export type Verdict =
       readonly choices?: readonly { readonly flags: readonly string[]; readonly effect: string }[];
     };
 
-/** Returns a plan whose new cluster begins at another raised revision. */
-export function withRevision(plan: Plan, revision: number): Plan {
-  const { work, revision: planned = revision } = plan;
-  if (work.kind === 'continue') return { ...plan, revision, work: { ...work, revision } };
-  if (work.kind === 'rejoin') return plan;
-  return { ...plan, revision, work: { ...work, revisionBump: work.revisionBump + revision - planned } };
-}
-
 export const refused = (reason: string, mayPass = false): Verdict => ({ kind: 'refused', reason, mayPass });
 export const startText = 'Start this member as usual.';
 export const backupText = 'To restore a saved snapshot or a continuous backup, add --keep=FILE or --keep=LOCATION.';
