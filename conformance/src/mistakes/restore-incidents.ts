@@ -179,8 +179,8 @@ async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
   const command = snapshotRestore(file, first, cluster);
   await succeed(site, `${command} ${await printedBump(site, command)}`);
   first.start();
-  await first.expectLog(/cluster ID mismatch/);
-  await first.stop();
+  await first.expectLog(/was restored from a backup, but other members still run/);
+  assert.equal(await first.server?.child.expectExit(), 1);
   await first.recover(`--keep=${second.peerUrl}`);
   first.start();
   await whenWhole(cluster);
