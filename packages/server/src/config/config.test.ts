@@ -180,7 +180,9 @@ test('the retention of automatic compaction is a duration, a number of hours or 
   assert.deepEqual(policy('--auto-compaction-retention=10m'), { mode: 'periodic', retentionMs: 600_000 });
   const revisions = (text: string) => policy('--auto-compaction-mode=revision', `--auto-compaction-retention=${text}`);
   assert.deepEqual(revisions('100'), { mode: 'revision', retention: 100 });
-  assert.throws(() => policy('--auto-compaction-retention=-1h'), /-1h is negative/);
+  const negative = config('--auto-compaction-retention=-1h');
+  assert.equal(negative.autoCompaction, undefined);
+  assert.equal(negative.autoCompactionProblem, 'the retention -1h is negative');
   assert.deepEqual(revisions('1us'), { mode: 'revision', retention: 1000 });
   for (const [text, problem] of [
     ['10x', 'unknown unit "x" in duration "10x"'],
