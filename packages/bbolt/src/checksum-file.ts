@@ -4,7 +4,7 @@ import { confirmationOf } from './checksum-records.ts';
 /** The file is written anew when it is twice as long as at its last rewrite, and longer by this size. */
 const growthBytesMin = 1024 * 1024;
 /** Zeros extend the file in these steps. The sync of a file that has grown also writes the file system's journal. */
-const stepBytes = 16 * 1024;
+const stepBytes = 4096;
 
 /**
  * Appends records to the checksum file. A failure costs only the time of the next start, which can compute the
