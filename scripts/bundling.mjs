@@ -134,8 +134,8 @@ const fileUrlBanner = "const fileUrl = require('node:url').pathToFileURL(__filen
 
 /**
  * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names
- * of the sources in JSON, then two numbers of 16 bits for each line of the bundled file. Also returns the code without
- * indentation, which is an eighth of its size.
+ * of the sources in JSON, then two numbers of 16 bits for each line of the bundled file. The function also returns
+ * the code without its indentation, which makes the packages smaller.
  * @param {string} sourceMap
  * @param {string} bundled
  * @param {string} folder

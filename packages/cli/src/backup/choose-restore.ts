@@ -80,7 +80,7 @@ export async function chooseRestore(source: Source, flags: FlagValues, caller: R
         const users = await settleUsers(source, keysPlan, asked, later);
         const plan = { ...keysPlan, usersFrom: users.snapshot };
         const highestStart = Math.max(highest, ...(restores ?? []).map(({ revision, bump }) => revision + bump));
-        // Only the clock also leads above the restores without a record, such as those of snapshot files.
+        // A restore of a snapshot file leaves no record, so only the clock gives a higher revision than that restore.
         const clockBump = givenBump ?? clockRevision(source.clock.wallMs(), highestStart) - plan.revision;
         const bump =
           givenBump ?? (restores && caller.hasPeers ? chooseBump(recordOf(plan), restores, highest) : clockBump);

@@ -48,7 +48,10 @@ export function withBackup(
   return withSource(invocation, open, location);
 }
 
-/** The plan adds the gap. Only the clock also leads above the restores without a record. */
+/**
+ * Returns the revision to which the plan adds `revisionGap`. The sum comes from the clock, because an earlier restore
+ * may have left no record.
+ */
 async function readHighestRevision(source: Source): Promise<number> {
   const saved = (await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision);
   const restored = (await loadRestores(source.store).catch(() => [])).map(({ revision, bump }) => revision + bump);

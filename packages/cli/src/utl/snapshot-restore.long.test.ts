@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startQuorate } from 'quorate';
+import { runProgram } from '../command-line/testing/run-program.ts';
+import { runUtl } from './main.ts';
 import { utl, utlWith } from './testing/run-utl.ts';
 import { createStore, sampleSnapshot } from './testing/sample-store.ts';
 
@@ -53,6 +55,21 @@ test('the revision of a restored snapshot can be raised, and older revisions are
   // No member has finished the compaction yet.
   assert.match((await utl('inspect', dataDir)).stdout, / 105, compacted at 105\n/);
   assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: 105 });
+});
+
+test('quorate utl restores one of several members only with the flags that it prints', async () => {
+  const { snapshot, dataDir } = await start();
+  const [url, cluster] = ['http://127.0.0.1:1', '--initial-cluster=a=http://127.0.0.1:1,b=http://127.0.0.1:2'];
+  const words = ['snapshot', 'restore', snapshot, `--data-dir=${dataDir}`, '--name=a', cluster];
+  const loadCtl = async () => (await import('../ctl/main.ts')).tree;
+  const run = (...flags: string[]) =>
+    runProgram((program) =>
+      runUtl('quorate utl', [...words, `--initial-advertise-peer-urls=${url}`, ...flags], program, loadCtl),
+    );
+  const { code, stderr } = await run();
+  assert.deepEqual([code, existsSync(dataDir)], [128, false], stderr);
+  const flags = /--bump-revision=\d{13,} --mark-compacted/.exec(stderr)?.[0] ?? assert.fail(stderr);
+  assert.equal((await run(...flags.split(' '))).code, 0);
 });
 
 test('the members of one restored cluster have the same cluster id and log', async () => {

@@ -7,7 +7,7 @@ import { isLeaseMissing } from '../transfer/cluster.ts';
 import { keyPairs } from '../transfer/key-pairs.ts';
 import { MirroredLeases } from './mirrored-leases.ts';
 import { planStart, readable, readHead } from './plan-start.ts';
-import { type Entry, entriesOf, patiently, renamed, type Sides } from './sides.ts';
+import { type Entry, entriesOf, renamed, type Sides, withoutTimeout } from './sides.ts';
 import type { WrittenKeys } from './written-keys.ts';
 
 const { Txn } = services.KV.methods;
@@ -148,7 +148,7 @@ export class Copier {
     const source = this.sides.source.client.withValues(bytes);
     for (const key of keys) {
       await this.inTurn(async () => {
-        const { value, lease = 0n, modRevision = Infinity } = (await source.get(key, patiently)) ?? {};
+        const { value, lease = 0n, modRevision = Infinity } = (await source.get(key, withoutTimeout)) ?? {};
         if (modRevision <= this.revision) await this.write([{ key, value, lease, modRevision }]);
       });
     }
@@ -195,7 +195,7 @@ export class Copier {
       }
       try {
         await this.session.tryCall(target.client, Txn, Txn.request.create({ success }), {
-          ...patiently,
+          ...withoutTimeout,
           isExpected: isLeaseMissing,
         });
         this.total += changes.length;

@@ -3,7 +3,7 @@ import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { nodeClock, sleep, timeoutSignal } from '@quorate/base/node';
 import { AuthenticationError, type Client, PermissionDeniedError } from '@quorate/client';
 import { endedLeaseSeconds } from '@quorate/transfer';
-import { patiently } from './sides.ts';
+import { withoutTimeout } from './sides.ts';
 
 const { LeaseKeepAlive } = services.Lease.methods;
 
@@ -56,11 +56,11 @@ export class MirroredLeases {
     let copy = this.copies.get(lease);
     if (copy === undefined) {
       // If the lease has ended, the watch will soon deliver the delete.
-      const { grantedSeconds } = await this.deps.source.leases.timeToLive(lease, patiently);
+      const { grantedSeconds } = await this.deps.source.leases.timeToLive(lease, withoutTimeout);
       const ttlSeconds = grantedSeconds > 0 ? grantedSeconds : endedLeaseSeconds;
       const dueMs = nodeClock.nowMs() + (ttlSeconds * 1000) / 3;
       copy = {
-        id: await this.deps.target.leases.grantOnce(ttlSeconds, patiently),
+        id: await this.deps.target.leases.grantOnce(ttlSeconds, withoutTimeout),
         ttlSeconds,
         dueMs,
         keys: new Set(),
@@ -79,7 +79,7 @@ export class MirroredLeases {
     const keys: Uint8Array[] = [];
     for (const lease of new Set(leases)) {
       const copy = this.copies.get(lease);
-      if (copy === undefined || (await this.deps.target.leases.timeToLive(copy.id, patiently)).grantedSeconds > 0)
+      if (copy === undefined || (await this.deps.target.leases.timeToLive(copy.id, withoutTimeout)).grantedSeconds > 0)
         continue;
       for (const key of this.drop(lease, copy)) keys.push(key);
     }

@@ -13,7 +13,7 @@ export interface Sides {
 }
 
 /** A running mirror waits for a cluster that is out of reach, as etcd's does. */
-export const patiently = { timeoutMs: 2 ** 31 - 1 } as const;
+export const withoutTimeout = { timeoutMs: 2 ** 31 - 1 } as const;
 
 export type Entry = Pick<mvccpb.KeyValue, 'key' | 'value' | 'lease' | 'modRevision'>;
 
