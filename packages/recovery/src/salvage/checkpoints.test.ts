@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { CleanupStack, latin1FromBytes, readUint64LE } from '@quorate/base';
+import { CleanupStack, latin1FromBytes, latin1ToBytes, readUint64LE } from '@quorate/base';
 import { createEntry, EntryType } from '@quorate/raft';
 import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { failBlock } from '../testing/disk-files.ts';
@@ -137,6 +137,26 @@ for (const [name, script, damage, expected, isEtcd = true] of rows) {
     assert.equal(await newestOf(deps), expected);
   });
 }
+
+test('a stale root with a higher index does not hide the records within the newest root', async () => {
+  const putShort = (member: MemberFiles, key: string) =>
+    member.apply({ put: etcdserverpb.PutRequest.create({ key: latin1ToBytes(key) }) });
+  const script = async (member: MemberFiles) => {
+    await putShort(member, 'a');
+    await member.commit();
+    await putShort(member, 'b');
+    await member.purgeLog();
+  };
+  const deps = await runMember(script, { isEtcd: true });
+  const pages = await pagesOf(deps);
+  // A restore lowers the index, so the roots from before the restore have the higher one.
+  const name = 'consistent_index\0\0\0\0\0\0\0\x02';
+  const [position = 0] = await positionsOf(deps, layout.database, name);
+  deps.disk.damage(layout.database, position + name.length - 1, Uint8Array.of(9));
+  pages.lose(0, 1);
+  assert.equal(await newestOf(deps), 'index 9, revision undefined, older');
+  assert.deepEqual((await salvageFiles(deps)).summary.end, 'lost');
+});
 
 test('a salvage reports an unreadable block, and loses only its records', async () => {
   const deps = await runMember((member) => member.put(names(2, 41)).then(() => member.purgeLog()));

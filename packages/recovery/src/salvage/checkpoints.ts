@@ -81,7 +81,15 @@ async function readCommit(
 /** Later commits may have reused the pages to which a root without a meta page points. */
 async function readNewestOrphan(source: RecordLeaves, slice: Slice): Promise<Checkpoint | undefined> {
   const { file, roots } = source;
-  const indexes = roots.map((id) => numberOf(new DamagedTree(file, id), MetaKey.consistentIndex));
+  const indexes: number[] = [];
+  for (const id of [...roots]) {
+    const tree = new DamagedTree(file, id);
+    indexes.push(numberOf(tree, MetaKey.consistentIndex));
+    // A small bucket is stored within its root. A restore lowers the index, so any root may have the last records.
+    const [part] = tree.parts('key');
+    if (part !== undefined && part.id >= file.slots && !part.isLost) source.add(part.id);
+    if (slice.spent()) await slice.rest();
+  }
   const root = roots[indexes.indexOf(indexes.reduce((a, b) => Math.max(a, b), 0))];
   const found = root === undefined ? undefined : await readCommit(source, root, slice);
   if (found === undefined) return undefined;
