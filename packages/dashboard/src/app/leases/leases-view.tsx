@@ -2,13 +2,13 @@ import { useState } from 'preact/hooks';
 import { preview } from '../../gateway/bytes.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
 import { formatCount, formatId, formatNumber, formatSeconds } from '../shell/format.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { type Column, Table } from '../shell/table.tsx';
 import { KeyName, Line } from '../shell/text.tsx';
 import { type Contest, type LeaseState, type LeasesState, leasesReadMax, readLeases } from './lease-state.ts';
+import { RevokeDialog } from './revoke-dialog.tsx';
 
 const refreshMs = 10_000;
 const keysShown = 5;
@@ -111,23 +111,7 @@ export function LeasesView() {
           </>
         )}
       </Loaded>
-      {revoked && (
-        <ActionDialog
-          title="Revoke the lease"
-          action="Revoke"
-          dangerous
-          confirmation={formatId(revoked.id)}
-          onClose={() => setRevoked(undefined)}
-          onAction={() => gateway.call('lease/revoke', { ID: revoked.id })}
-          notice="The lease is revoked"
-          onDone={loading.reload}
-        >
-          <p>
-            This ends the lease at once and deletes its {formatCount(revoked.keys.length, 'key')}. A lock or an election
-            passes on to the next one who waits.
-          </p>
-        </ActionDialog>
-      )}
+      {revoked && <RevokeDialog id={revoked.id} onClose={() => setRevoked(undefined)} onDone={loading.reload} />}
     </div>
   );
 }
