@@ -1,9 +1,41 @@
-import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type RequestOptions,
+  request,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
 type RequestFilter = (path: string, body: string) => boolean;
+
+/** A complete response of the server. */
+export interface ServerAnswer {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Buffer;
+}
+
+/**
+ * Handles one request. `forward` passes the request to the server. The result tells what the browser gets:
+ * - a response
+ * - `undefined`: the status 502 without JSON
+ * - `disconnect`: a closed connection. A browser sends the request again if it has used that connection before.
+ * - `truncate`: a connection that closes after the headers. A browser does not send the request again.
+ */
+export type Interceptor = (
+  forward: () => Promise<ServerAnswer>,
+) => Promise<ServerAnswer | 'disconnect' | 'truncate' | undefined>;
+
+interface Interception {
+  readonly matches: RequestFilter;
+  readonly action: Interceptor;
+  readonly done: PromiseWithResolvers<void>;
+}
 
 /** A reverse proxy between the browser and a server. Tests use it to interrupt the connection. */
 export class Front {
@@ -12,6 +44,7 @@ export class Front {
   private readonly server: Server;
   private isReachable = true;
   private holding: { readonly matches: RequestFilter; readonly responses: ServerResponse[] } | undefined;
+  private interceptions: Interception[] = [];
 
   private constructor(server: Server, target: URL, prefix: string) {
     this.server = server;
@@ -24,7 +57,13 @@ export class Front {
       if (!this.isReachable) response.writeHead(502).end();
       else if (!path.startsWith(`${prefix}/`)) response.writeHead(404).end();
       else if (this.holding?.matches(path, body.toString())) this.holding.responses.push(response);
-      else forward(incoming, body, response, target, path.slice(prefix.length));
+      else {
+        const options = { ...addressOf(target), path: path.slice(prefix.length), ...headOf(incoming) };
+        const interception = this.interceptions.find(({ matches }) => matches(path, body.toString()));
+        if (interception === undefined) return forward(options, body, response);
+        this.interceptions = this.interceptions.filter((other) => other !== interception);
+        interception.done.resolve(runInterceptor(interception.action, () => exchange(options, body), response));
+      }
     });
   }
 
@@ -54,9 +93,17 @@ export class Front {
     return this.holding.responses;
   }
 
-  /** Forwards new requests again. */
+  /** Passes the next matching request to `action`. Resolves when the result of the action is sent to the browser. */
+  intercept(matches: RequestFilter, action: Interceptor): Promise<void> {
+    const done = Promise.withResolvers<void>();
+    this.interceptions.push({ matches, action, done });
+    return done.promise;
+  }
+
+  /** Forwards new requests again, also those for which `intercept` waits. */
   stopHolding(): void {
     this.holding = undefined;
+    this.interceptions = [];
   }
 
   async close(): Promise<void> {
@@ -67,9 +114,11 @@ export class Front {
   }
 }
 
-function forward(incoming: IncomingMessage, body: Buffer, response: ServerResponse, target: URL, path: string): void {
-  const { method, headers } = incoming;
-  const outgoing = request({ host: target.hostname, port: target.port, path, method, headers }, (answer) => {
+const addressOf = ({ hostname, port }: URL): RequestOptions => ({ host: hostname, port });
+const headOf = ({ method, headers }: IncomingMessage): RequestOptions => ({ method, headers });
+
+function forward(options: RequestOptions, body: Buffer, response: ServerResponse): void {
+  const outgoing = request(options, (answer) => {
     response.writeHead(answer.statusCode ?? 502, answer.headers);
     response.flushHeaders();
     pipeline(answer, response, () => {});
@@ -81,4 +130,28 @@ function forward(incoming: IncomingMessage, body: Buffer, response: ServerRespon
   // The page ends a watch by closing its request.
   response.on('close', () => outgoing.destroy());
   outgoing.end(body);
+}
+
+async function exchange(options: RequestOptions, body: Buffer): Promise<ServerAnswer> {
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(options, resolve).on('error', reject).end(body);
+  });
+  return { status: answer.statusCode ?? 502, headers: answer.headers, body: await buffer(answer) };
+}
+
+async function runInterceptor(
+  action: Interceptor,
+  send: () => Promise<ServerAnswer>,
+  response: ServerResponse,
+): Promise<void> {
+  let result: Awaited<ReturnType<Interceptor>>;
+  try {
+    result = await action(send);
+  } finally {
+    if (result === undefined) response.writeHead(502).end();
+    else if (result === 'disconnect') response.destroy();
+    else if (result === 'truncate')
+      response.writeHead(200, { 'Content-Type': 'application/json' }).write('{', () => response.destroy());
+    else response.writeHead(result.status, result.headers).end(result.body);
+  }
 }
