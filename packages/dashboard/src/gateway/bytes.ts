@@ -33,22 +33,39 @@ export function toText(string: ByteString): string | undefined {
   return attempt(() => decoder.decode(toBytes(string)));
 }
 
+function escapeBytes(bytes: ByteString): string {
+  return Array.from(bytes, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`).join('');
+}
+
 /** Returns a name for people. Bytes that are not UTF-8 become `\xNN`. */
 export function displayName(string: ByteString): string {
-  return (
-    toText(string) ??
-    string.replace(/[^\x20-\x7e]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
-  );
+  return toText(string) ?? string.replace(/[^\x20-\x7e]/g, escapeBytes);
+}
+
+/** An input drops line ends, and does not show the other control characters. */
+function needsEscapes(key: ByteString): boolean {
+  const text = toText(key);
+  return text === undefined || /\p{Cc}/u.test(text);
 }
 
 /**
- * Returns the bytes of a name that the user has made from the display name of `original`. Escapes count only if that
- * name needed them.
+ * Returns the text with which a user edits a key in an input. If the key has control characters or is not UTF-8, these
+ * bytes and all backslashes become `\xNN`.
+ */
+export function toEditedName(key: ByteString): string {
+  const text = toText(key);
+  if (text === undefined) return key.replace(/[^\x20-\x7e]|\\/g, escapeBytes);
+  return needsEscapes(key) ? text.replace(/[\p{Cc}\\]/gu, (character) => escapeBytes(fromText(character))) : text;
+}
+
+/**
+ * Returns the bytes of a name that the user has made from `toEditedName(original)`. Escapes count only if that name
+ * needed them.
  */
 export function fromEditedName(name: string, original: ByteString): ByteString {
   const bytes = fromText(name);
-  if (toText(original) !== undefined) return bytes;
-  return bytes.replace(/\\x([0-9a-f]{2})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)));
+  if (!needsEscapes(original)) return bytes;
+  return bytes.replace(/\\x([0-9a-fA-F]{2})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)));
 }
 
 /** Returns the start of a value as text, with `…` if more follows. It does not end within a character. */

@@ -4,12 +4,17 @@ import { type ByteString, displayName } from '../../gateway/bytes.ts';
 import { visibleParts } from './visible-text.ts';
 
 function Parts({ text, isLine }: { readonly text: string; readonly isLine: boolean }) {
-  return visibleParts(text, isLine).map(({ text: part, meaning }, index) =>
-    meaning === undefined ? (
-      part
+  return visibleParts(text, isLine).map((part, index) =>
+    part.kind === 'plain' ? (
+      part.text
     ) : (
-      <span key={index} class="invisible" title={meaning}>
-        {part}
+      <span
+        key={index}
+        class={part.kind}
+        title={part.meaning}
+        data-label={part.kind === 'spaces' ? part.label : undefined}
+      >
+        {part.text}
       </span>
     ),
   );
@@ -34,9 +39,13 @@ export function ScrollArea({ label, children }: { readonly label: string; readon
   );
 }
 
-/** A key as text. */
+/** A key as text. Its spaces have marks if a reader would overlook them. */
 export function KeyName({ value }: { readonly value: ByteString }) {
-  return <Line text={displayName(value)} />;
+  return (
+    <bdi class="line key-name">
+      <Parts text={displayName(value)} isLine />
+    </bdi>
+  );
 }
 
 const charactersShown = 100_000;
