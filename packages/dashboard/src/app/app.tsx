@@ -1,6 +1,7 @@
 import type { FunctionComponent } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { AccessView } from './access/access-view.tsx';
+import { useRightsUpdates } from './access/rights-updates.ts';
 import { ClusterView } from './cluster/cluster-view.tsx';
 import { KeysView } from './keys/keys-view.tsx';
 import { LeasesView } from './leases/leases-view.tsx';
@@ -24,9 +25,9 @@ const pages: Readonly<Record<View, { readonly title: string; readonly Content: F
 };
 
 function Header() {
-  const { gateway, router, session, theme } = useDashboard();
+  const { gateway, router, sessions, theme } = useDashboard();
   const current = router.route.value.view;
-  const user = session.user.value;
+  const user = gateway.token === '' ? '' : gateway.tokenUser || 'token';
   return (
     <header class="top">
       <a class="brand" href={formatRoute('keys')}>
@@ -47,7 +48,7 @@ function Header() {
         {user !== '' && (
           <>
             <span class="user">{user}</span>
-            <button type="button" class="plain" onClick={() => session.signOut(gateway)}>
+            <button type="button" class="plain" onClick={() => sessions.signOut()}>
               Sign out
             </button>
           </>
@@ -59,9 +60,10 @@ function Header() {
 }
 
 export function App() {
-  const { gateway, router, session } = useDashboard();
+  const { gateway, prompt, router } = useDashboard();
   const { view } = router.route.value;
   const { Content } = pages[view];
+  useRightsUpdates();
   useEffect(() => {
     document.title = `${pages[view].title} – Quorate`;
   }, [view]);
@@ -74,10 +76,10 @@ export function App() {
       <Header />
       <OutageBanner />
       <main id="main" tabIndex={-1} class={`view-${view}`}>
-        <Content key={`${view} ${session.signOuts.value}`} />
+        <Content key={view} />
       </main>
       <NoticeArea />
-      {session.asksFor.value !== undefined && <LoginDialog />}
+      {prompt.pending.value !== undefined && <LoginDialog />}
     </>
   );
 }

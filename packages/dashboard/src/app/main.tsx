@@ -1,43 +1,28 @@
 import { render } from 'preact';
-import { Gateway } from '../gateway/gateway.ts';
 import { App } from './app.tsx';
 import { takeLinkSecret } from './login/link-secret.ts';
-import { ClusterMonitor } from './monitor/cluster-monitor.ts';
 import { DashboardContext } from './shell/context.ts';
-import type { Drafts } from './shell/drafts.ts';
-import { Notices } from './shell/notices.ts';
 import { Router } from './shell/router.ts';
-import { Session } from './shell/session.ts';
+import { Sessions } from './shell/sessions.ts';
 import { ThemeChoice } from './shell/theme.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {
-  const session = new Session();
-  const drafts: Drafts = new Map();
-  const gateway = new Gateway({
-    fetch: window.fetch.bind(window),
-    baseUrl: '../v3/',
-    login: session.login,
-    linkSecret: takeLinkSecret(window),
-  });
-  const dashboard = {
-    gateway,
-    session,
-    drafts,
-    router: new Router(window),
-    theme: new ThemeChoice(window),
-    notices: new Notices(),
-    monitor: new ClusterMonitor(gateway),
-  };
-  dashboard.monitor.start();
-  session.user.subscribe(() => dashboard.monitor.forget());
+  const connection = { fetch: window.fetch.bind(window), baseUrl: '../v3/', linkSecret: takeLinkSecret(window) };
+  const router = new Router(window);
+  const sessions = new Sessions(connection, router);
+  const page = { sessions, router, theme: new ThemeChoice(window) };
   window.addEventListener('beforeunload', (event) => {
-    if (drafts.size > 0) event.preventDefault();
+    if (sessions.current.peek().drafts.size > 0) event.preventDefault();
   });
-  render(
-    <DashboardContext.Provider value={dashboard}>
-      <App />
-    </DashboardContext.Provider>,
-    root,
-  );
+  sessions.current.subscribe((session) => {
+    // No component keeps its state from one session to the next.
+    render(null, root);
+    render(
+      <DashboardContext.Provider value={{ ...page, ...session }}>
+        <App />
+      </DashboardContext.Provider>,
+      root,
+    );
+  });
 }

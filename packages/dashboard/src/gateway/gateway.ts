@@ -1,6 +1,6 @@
 import { type Signal, signal } from '@preact/signals';
 import { certificateHeader, certificateUserHeader, GrpcStatus } from '@quorate/api';
-import { GatewayError, isFailure } from './errors.ts';
+import { GatewayError, isAbort, isFailure, lacksQuorum, noResponse } from './errors.ts';
 import { jsonLines } from './lines.ts';
 import type { CallPath, Calls } from './messages.ts';
 
@@ -13,6 +13,8 @@ export interface GatewayDeps {
   readonly login: () => Promise<void>;
   /** Lets `quorate dashboard` make the calls as the user of its certificate. */
   readonly linkSecret?: string | undefined;
+  /** It ends all calls and streams, and fails all later ones. */
+  readonly signal?: AbortSignal;
 }
 
 export interface CallOptions {
@@ -52,18 +54,25 @@ interface ErrorBody {
   readonly error?: string | { readonly code?: number; readonly grpc_code?: number; readonly message?: string };
 }
 
-/**
- * The gRPC codes of responses that are no JSON. They come from proxies, and for calls that the server does not know.
- */
-const codes: Readonly<Record<number, number>> = { 404: 12, 502: 14, 503: 14, 504: 14 };
+/** These responses are no JSON. They come from proxies, and for calls that the server does not know. */
+const plainCodes: Readonly<Record<number, number>> = {
+  401: GrpcStatus.FailedPrecondition,
+  403: GrpcStatus.FailedPrecondition,
+  404: GrpcStatus.Unimplemented,
+  413: GrpcStatus.ResourceExhausted,
+  503: GrpcStatus.Unavailable,
+};
+/** With these statuses, a proxy reports that the server has not responded. */
+const silentStatuses: readonly number[] = [502, 504];
 
 function errorOf(status: number, body: string): GatewayError {
   let parsed: ErrorBody;
   try {
     parsed = JSON.parse(body) as ErrorBody;
   } catch {
+    if (silentStatuses.includes(status)) return noResponse();
     const text = body.trim().replace(/^(.{200}).+/s, '$1…') || `HTTP status ${status}`;
-    return new GatewayError(text, codes[status] ?? 2);
+    return Object.assign(new GatewayError(text, plainCodes[status] ?? GrpcStatus.Unknown), { httpStatus: status });
   }
   const { error } = parsed;
   const detail = typeof error === 'object' ? error : parsed;
@@ -71,8 +80,18 @@ function errorOf(status: number, body: string): GatewayError {
   const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? GrpcStatus.Unknown;
   const message = detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`);
   if (parsed.needsLink === true) return new GatewayError(message, code, 'link');
-  return Object.assign(new GatewayError(message, code), { httpStatus: status, outage: parsed.outage });
+  if (parsed.outage !== undefined) return Object.assign(noResponse(), { outage: parsed.outage });
+  // `quorate dashboard` gives all its own errors the code Unavailable.
+  const ownCode = status === 413 ? GrpcStatus.ResourceExhausted : code;
+  return Object.assign(new GatewayError(message, ownCode), { httpStatus: status });
 }
+
+/** Converts the error of a connection. */
+function asFailure(error: unknown): never {
+  throw isAbort(error) ? error : noResponse();
+}
+
+const jsonOf = <Result>(response: Response): Promise<Result> => response.json().catch(asFailure);
 
 /** Calls the JSON gateway. The token of the session stays in this object. */
 export class Gateway {
@@ -92,8 +111,12 @@ export class Gateway {
   /** It is true if `quorate dashboard` demands the secret of its link, and the page does not know that secret. */
   readonly needsLink: Signal<boolean> = signal(false);
 
+  /** It is aborted when the session of this gateway ends. */
+  readonly signal: AbortSignal;
+
   constructor(deps: GatewayDeps) {
     this.deps = deps;
+    this.signal = deps.signal ?? new AbortController().signal;
   }
 
   /** The user of the calls; empty if it is unknown. */
@@ -116,14 +139,14 @@ export class Gateway {
     options: CallOptions = {},
   ): Promise<Calls[Path][1]> {
     const send = async (sent: object, requiresLeader = false): Promise<Calls[Path][1]> =>
-      (await this.withLogin(path, sent, { ...options, requiresLeader })).json();
+      jsonOf(await this.withLogin(path, sent, { ...options, requiresLeader }));
     if (path === 'kv/range')
       return this.read(
         () => send(request, true),
         () => send({ ...request, serializable: true }),
       );
     if (this.service.peek() === 'local' && !localPaths.includes(path))
-      throw new GatewayError('no leader', GrpcStatus.Unavailable);
+      throw new GatewayError('no leader', GrpcStatus.Unavailable, 'noLeader');
     return send(request);
   }
 
@@ -139,7 +162,7 @@ export class Gateway {
       const result = await Promise.race([linearizably(), loss]);
       if (result !== undefined) return result;
     } catch (error) {
-      if (!isFailure(error, 'noLeader')) throw error;
+      if (!lacksQuorum(error)) throw error;
       this.service.value = 'local';
     } finally {
       unsubscribe();
@@ -154,12 +177,14 @@ export class Gateway {
     token: string,
     options: SendOptions = {},
   ): Promise<Calls[Path][1]> {
-    return (await (await this.send(path, request, token, options)).json()) as Calls[Path][1];
+    return jsonOf(await this.send(path, request, token, options));
   }
 
   /** Returns the text of `/metrics`. */
   async metrics({ endpoint, signal }: CallOptions): Promise<string> {
-    return (await this.fetch('../metrics', { endpoint, signal }, { headers: this.certificateHeaders })).text();
+    return (await this.fetch('../metrics', { endpoint, signal }, { headers: this.certificateHeaders }))
+      .text()
+      .catch(asFailure);
   }
 
   /** Makes a call whose response is a stream. */
@@ -204,18 +229,13 @@ export class Gateway {
 
   private async fetch(path: string, { endpoint, signal }: CallOptions, init: RequestInit): Promise<Response> {
     const address = `${this.deps.baseUrl}${path}${endpoint === undefined ? '' : `?endpoint=${endpoint}`}`;
-    let response: Response;
-    try {
-      response = await this.deps.fetch(address, { ...init, cache: 'no-store', signal: signal ?? null });
-    } catch (error) {
-      if (signal?.aborted) throw error;
-      throw new GatewayError('no answer', 14, 'unreachable');
-    }
+    const ended = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal]);
+    const response = await this.deps.fetch(address, { ...init, cache: 'no-store', signal: ended }).catch(asFailure);
     this.endpoints = response.headers.get('Quorate-Endpoints')?.split(',') ?? this.endpoints;
     const user = response.headers.get(certificateUserHeader);
     if (user !== null) this.certificateUser.value = decodeURIComponent(user);
     if (response.ok) return response;
-    const error = errorOf(response.status, await response.text());
+    const error = errorOf(response.status, await response.text().catch(asFailure));
     if (error.kind === 'link') this.needsLink.value = true;
     throw error;
   }

@@ -29,7 +29,10 @@ export interface RangeResponse {
 export interface TxnResponse {
   readonly header?: Header;
   readonly succeeded?: boolean;
-  readonly responses?: readonly { readonly response_range?: RangeResponse }[];
+  readonly responses?: readonly {
+    readonly response_range?: RangeResponse;
+    readonly response_delete_range?: { readonly deleted?: string };
+  }[];
 }
 
 export interface WatchResponse {
@@ -97,16 +100,12 @@ export interface Calls {
     },
     response: RangeResponse,
   ];
-  'kv/deleterange': [
-    request: { key: string; range_end?: string },
-    response: { readonly header?: Header; readonly deleted?: string },
-  ];
   'kv/txn': [
     request: { compare?: readonly object[]; success?: readonly object[]; failure?: readonly object[] },
     response: TxnResponse,
   ];
   'kv/compaction': [request: { revision: number; physical?: boolean }, response: object];
-  'lease/grant': [request: { TTL: number }, response: { readonly ID?: string; readonly TTL?: string }];
+  'lease/grant': [request: { TTL: number; ID?: string }, response: { readonly ID?: string; readonly TTL?: string }];
   'lease/revoke': [request: { ID: string }, response: object];
   'lease/timetolive': [request: { ID: string; keys?: boolean }, response: LeaseTimeToLive];
   'lease/leases': [request: object, response: { readonly leases?: readonly { readonly ID?: string }[] }];
@@ -120,7 +119,10 @@ export interface Calls {
   ];
   'cluster/member/remove': [request: { ID: string }, response: object];
   'cluster/member/promote': [request: { ID: string }, response: object];
-  'maintenance/alarm': [request: { action: 'DEACTIVATE'; memberID: string; alarm: string }, response: object];
+  'maintenance/alarm': [
+    request: { action: 'GET' } | { action: 'DEACTIVATE'; memberID: string; alarm: string },
+    response: { readonly alarms?: readonly { readonly memberID?: string; readonly alarm?: string | number }[] },
+  ];
   'maintenance/status': [request: object, response: StatusResponse];
   'maintenance/defragment': [request: object, response: object];
   'maintenance/transfer-leadership': [request: { targetID: string }, response: object];

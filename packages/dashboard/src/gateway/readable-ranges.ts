@@ -1,7 +1,7 @@
 import type { ByteString } from './bytes.ts';
 import { ifPermitted, isFailure } from './errors.ts';
-import type { GatewayCalls } from './gateway.ts';
-import type { Calls, RangeResponse, WireKeyValue } from './messages.ts';
+import type { CallOptions, GatewayCalls } from './gateway.ts';
+import type { Calls, Permission, RangeResponse, WireKeyValue } from './messages.ts';
 
 /** The keys from `key` up to `end`, which is excluded. The end `\0` means all keys from `key` on. */
 export interface KeyRange {
@@ -34,26 +34,35 @@ export function rangesWithin(ranges: readonly KeyRange[], bounds: KeyRange): rea
   return merged;
 }
 
-/**
- * Returns the ranges that the user's roles allow to read, or undefined if no restriction is known. Users may read their
- * own roles.
- */
+/** The ranges that the roles of a user allow. Undefined means that no restriction is known. */
+export interface PermittedRanges {
+  readonly readable?: readonly KeyRange[] | undefined;
+  readonly writable?: readonly KeyRange[] | undefined;
+}
+
+/** Users may read their own roles. */
+export async function permittedRanges(gateway: GatewayCalls, options: CallOptions): Promise<PermittedRanges> {
+  const name = gateway.user;
+  const user = name === '' ? undefined : await ifPermitted(gateway.call('auth/user/get', { name }, options));
+  if (user === undefined || user.roles?.includes(rootRole)) return {};
+  const roles = await Promise.all((user.roles ?? []).map((role) => gateway.call('auth/role/get', { role }, options)));
+  const rangesExcept = (excluded: Permission['permType']) => {
+    const granted = roles
+      .flatMap(({ perm = [] }) => perm)
+      .filter(({ permType }) => permType !== excluded)
+      .map(({ key = '', range_end = '' }) => ({ key: atob(key), end: atob(range_end) || `${atob(key)}\0` }));
+    const ranges = rangesWithin(granted, { key: '', end: '\0' });
+    return ranges.some(({ key, end }) => key === '\0' && end === '\0') ? undefined : ranges;
+  };
+  // The gateway omits the type READ.
+  return { readable: rangesExcept('WRITE'), writable: rangesExcept(undefined) };
+}
+
 export async function readableRanges(
   gateway: GatewayCalls,
   signal?: AbortSignal,
-): Promise<readonly KeyRange[] | undefined> {
-  const name = gateway.user;
-  const user = name === '' ? undefined : await ifPermitted(gateway.call('auth/user/get', { name }, { signal }));
-  if (user === undefined || user.roles?.includes(rootRole)) return undefined;
-  const roles = await Promise.all(
-    (user.roles ?? []).map((role) => gateway.call('auth/role/get', { role }, { signal })),
-  );
-  const granted = roles
-    .flatMap(({ perm = [] }) => perm)
-    .filter(({ permType }) => permType !== 'WRITE')
-    .map(({ key = '', range_end = '' }) => ({ key: atob(key), end: atob(range_end) || `${atob(key)}\0` }));
-  const ranges = rangesWithin(granted, { key: '', end: '\0' });
-  return ranges.some(({ key, end }) => key === '\0' && end === '\0') ? undefined : ranges;
+): Promise<PermittedRanges['readable']> {
+  return (await permittedRanges(gateway, { signal })).readable;
 }
 
 type PageRequest = Calls['kv/range'][0] & { range_end: string; limit: number };

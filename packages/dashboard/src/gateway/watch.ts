@@ -1,6 +1,6 @@
 import { backoffMs } from '@quorate/base';
 import { type ByteString, prefixEnd } from './bytes.ts';
-import { GatewayError } from './errors.ts';
+import { GatewayError, isTransient } from './errors.ts';
 import type { Gateway } from './gateway.ts';
 import { type KeyValue, keyValueOf } from './keys.ts';
 import type { WatchResponse } from './messages.ts';
@@ -60,7 +60,7 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
           await gateway.renewLogin(token);
           continue;
         }
-        if (error.kind !== 'unreachable' && error.kind !== 'noLeader') throw error;
+        if (!isTransient(error)) throw error;
       }
       onInterrupted(error);
     }

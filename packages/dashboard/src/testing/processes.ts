@@ -56,6 +56,8 @@ export interface ProcessClusterOptions {
 }
 
 export interface ProcessCluster extends Cluster {
+  /** The settings of the first members. */
+  readonly prepared: readonly MemberOptions[];
   /** Starts one more member. The cluster must know it already, by its peer address and without a name. */
   join(name: string, peerUrl: string): Promise<void>;
 }
@@ -76,6 +78,7 @@ export async function startProcessCluster({
   await Promise.all(members.map((member) => member.start()));
   return {
     members,
+    prepared,
     endpoints: members.map(({ endpoint }) => endpoint),
     async join(name, peerUrl) {
       const initialCluster = `${membership.initialCluster},${name}=${peerUrl}`;

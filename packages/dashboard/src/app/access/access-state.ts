@@ -1,5 +1,5 @@
 import { GrpcStatus } from '@quorate/api';
-import { GatewayError, ifPermitted } from '../../gateway/errors.ts';
+import { GatewayError, ifPermitted, unlessFails } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { grantOf, type Role, type User } from './permissions.ts';
 
@@ -26,6 +26,16 @@ async function readEnabled(gateway: Gateway, signal: AbortSignal): Promise<boole
   }
 }
 
+export async function readUser(gateway: Gateway, name: string, signal: AbortSignal): Promise<User | undefined> {
+  const user = await unlessFails('ErrGRPCUserNotFound', gateway.call('auth/user/get', { name }, { signal }));
+  return user && { name, roles: user.roles ?? [] };
+}
+
+export async function readRole(gateway: Gateway, name: string, signal: AbortSignal): Promise<Role | undefined> {
+  const role = await unlessFails('ErrGRPCRoleNotFound', gateway.call('auth/role/get', { role: name }, { signal }));
+  return role && { name, grants: (role.perm ?? []).map(grantOf) };
+}
+
 export async function readAccess(gateway: Gateway, signal: AbortSignal): Promise<AccessState> {
   const isEnabled = await ifPermitted(readEnabled(gateway, signal));
   const listing = gateway.call('auth/user/list', {}, { signal });
@@ -33,14 +43,14 @@ export async function readAccess(gateway: Gateway, signal: AbortSignal): Promise
   const userNames = isRestricted ? [gateway.user] : ((await listing).users ?? []);
   const users: User[] = [];
   for (const name of userNames) {
-    const { roles = [] } = await gateway.call('auth/user/get', { name }, { signal });
-    users.push({ name, roles });
+    const user = await readUser(gateway, name, signal);
+    if (user !== undefined) users.push(user);
   }
   const roleNames = (isRestricted ? users[0] : await gateway.call('auth/role/list', {}, { signal }))?.roles ?? [];
   const roles: Role[] = [];
   for (const name of roleNames) {
-    const { perm = [] } = await gateway.call('auth/role/get', { role: name }, { signal });
-    roles.push({ name, grants: perm.map(grantOf) });
+    const role = await readRole(gateway, name, signal);
+    if (role !== undefined) roles.push(role);
   }
   return { isEnabled, isRestricted, users, roles };
 }

@@ -1,16 +1,16 @@
-import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { rootRole } from '../../gateway/readable-ranges.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
+import type { DialogCallbacks } from '../shell/dialog.tsx';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { Line } from '../shell/text.tsx';
 import { AccessCheck } from './access-check.tsx';
-import { AddRoleDialog, AddUserDialog, GrantDialog, UserRolesDialog } from './access-dialogs.tsx';
 import { type AccessState, readAccess } from './access-state.ts';
-import type { Grant, Role, User } from './permissions.ts';
+import { type Grant, permissionNames, type Role, typeOf, type User } from './permissions.ts';
 import { RangeName } from './range-name.tsx';
+import { AddRoleDialog, DeleteRoleDialog, GrantDialog, RevokePermissionDialog } from './role-dialogs.tsx';
+import { AddUserDialog, DeleteUserDialog, UserRolesDialog } from './user-dialogs.tsx';
 
 type OpenDialog =
   | { readonly kind: 'addUser' | 'addRole' }
@@ -30,7 +30,9 @@ function Users({ state: { users }, onOpen }: ListProps) {
         <h2 id="users-title" class="grow">
           Users
         </h2>
-        <ActionButton onClick={() => onOpen({ kind: 'addUser' })}>Add user…</ActionButton>
+        <ActionButton needs="administrator" onClick={() => onOpen({ kind: 'addUser' })}>
+          Add user…
+        </ActionButton>
       </div>
       {users.length === 0 && <p class="message quiet">The cluster has no users.</p>}
       <ul class="cards" aria-labelledby="users-title">
@@ -48,10 +50,15 @@ function Users({ state: { users }, onOpen }: ListProps) {
               ))}
             </p>
             <div class="toolbar">
-              <ActionButton aria-label={`Roles of ${user.name}`} onClick={() => onOpen({ kind: 'roles', user })}>
+              <ActionButton
+                needs="administrator"
+                aria-label={`Roles of ${user.name}`}
+                onClick={() => onOpen({ kind: 'roles', user })}
+              >
                 Roles…
               </ActionButton>
               <ActionButton
+                needs="administrator"
                 aria-label={`Delete the user ${user.name}`}
                 onClick={() => onOpen({ kind: 'deleteUser', user })}
               >
@@ -65,11 +72,6 @@ function Users({ state: { users }, onOpen }: ListProps) {
   );
 }
 
-function verbOf({ canRead, canWrite }: Grant): string {
-  if (canRead && canWrite) return 'Read and write';
-  return canRead ? 'Read' : 'Write';
-}
-
 function Roles({ state: { roles }, onOpen }: ListProps) {
   return (
     <section aria-labelledby="roles-title">
@@ -77,7 +79,9 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
         <h2 id="roles-title" class="grow">
           Roles
         </h2>
-        <ActionButton onClick={() => onOpen({ kind: 'addRole' })}>Add role…</ActionButton>
+        <ActionButton needs="administrator" onClick={() => onOpen({ kind: 'addRole' })}>
+          Add role…
+        </ActionButton>
       </div>
       {roles.length === 0 && <p class="message quiet">The cluster has no roles.</p>}
       <ul class="cards" aria-labelledby="roles-title">
@@ -90,8 +94,12 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
               {role.name === rootRole && <li>Everything</li>}
               {(role.name === rootRole ? [] : role.grants).map((grant) => (
                 <li key={`${grant.key} ${grant.end}`}>
-                  {verbOf(grant)} <RangeName range={grant} />{' '}
-                  <ActionButton class="link" onClick={() => onOpen({ kind: 'revoke', role, grant })}>
+                  {permissionNames[typeOf(grant) ?? 'READ']} <RangeName range={grant} />{' '}
+                  <ActionButton
+                    needs="administrator"
+                    class="link"
+                    onClick={() => onOpen({ kind: 'revoke', role, grant })}
+                  >
                     Remove…
                   </ActionButton>
                 </li>
@@ -100,12 +108,14 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
             </ul>
             <div class="toolbar">
               <ActionButton
+                needs="administrator"
                 aria-label={`Add permission to ${role.name}`}
                 onClick={() => onOpen({ kind: 'grant', role })}
               >
                 Add permission…
               </ActionButton>
               <ActionButton
+                needs="administrator"
                 aria-label={`Delete the role ${role.name}`}
                 onClick={() => onOpen({ kind: 'deleteRole', role })}
               >
@@ -119,48 +129,22 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
   );
 }
 
-interface AccessDialogProps extends DialogCallbacks {
-  readonly dialog: OpenDialog;
-  readonly state: AccessState;
-}
-
-function AccessDialog({ dialog, state, ...props }: AccessDialogProps) {
-  const { gateway } = useDashboard();
-  // The user must type the name of the user or role before a deletion.
-  const deletion = (title: string, name: string, text: ComponentChildren, run: () => Promise<unknown>) => (
-    <ActionDialog {...props} title={title} action="Delete" dangerous confirmation={name} onAction={run}>
-      <p>{text}</p>
-    </ActionDialog>
-  );
+function AccessDialog({ dialog, ...callbacks }: DialogCallbacks & { readonly dialog: OpenDialog }) {
   switch (dialog.kind) {
     case 'addUser':
-      return <AddUserDialog {...props} />;
+      return <AddUserDialog {...callbacks} />;
     case 'addRole':
-      return <AddRoleDialog {...props} />;
+      return <AddRoleDialog {...callbacks} />;
     case 'roles':
-      return <UserRolesDialog {...props} user={dialog.user} roles={state.roles} />;
+      return <UserRolesDialog {...callbacks} name={dialog.user.name} />;
     case 'grant':
-      return <GrantDialog {...props} role={dialog.role} />;
-    case 'revoke': {
-      const { role, grant } = dialog;
-      const request = { role: role.name, key: btoa(grant.key), range_end: btoa(grant.end) };
-      const text = (
-        <>
-          {verbOf(grant)} <RangeName range={grant} />: all users of this role lose that at once.
-        </>
-      );
-      return deletion('Delete a permission', role.name, text, () => gateway.call('auth/role/revoke', request));
-    }
-    case 'deleteUser': {
-      const { name } = dialog.user;
-      const text = 'Programs that use this user lose their access at once.';
-      return deletion('Delete the user', name, text, () => gateway.call('auth/user/delete', { name }));
-    }
-    case 'deleteRole': {
-      const { name } = dialog.role;
-      const text = 'All users lose the permissions of this role at once.';
-      return deletion('Delete the role', name, text, () => gateway.call('auth/role/delete', { role: name }));
-    }
+      return <GrantDialog {...callbacks} name={dialog.role.name} />;
+    case 'revoke':
+      return <RevokePermissionDialog {...callbacks} name={dialog.role.name} range={dialog.grant} />;
+    case 'deleteUser':
+      return <DeleteUserDialog {...callbacks} name={dialog.user.name} />;
+    case 'deleteRole':
+      return <DeleteRoleDialog {...callbacks} name={dialog.role.name} />;
     default:
       return dialog satisfies never;
   }
@@ -168,12 +152,28 @@ function AccessDialog({ dialog, state, ...props }: AccessDialogProps) {
 
 /** Shows users and roles, and what a user may do to a key. */
 export function AccessView() {
-  const { gateway } = useDashboard();
+  const { gateway, monitor } = useDashboard();
   const loading = useLoad((signal) => readAccess(gateway, signal), []);
+  const authRevision = monitor.authRevision.value;
+  const shownRevision = useRef(authRevision);
+  useEffect(() => {
+    if (shownRevision.current !== authRevision) loading.reload();
+    shownRevision.current = authRevision;
+  }, [authRevision]);
   const [dialog, setDialog] = useState<OpenDialog>();
+  const close = () => {
+    setDialog(undefined);
+    // A write that has failed may have changed something too.
+    loading.reload();
+  };
   return (
     <div class="page">
-      <h1>Access</h1>
+      <div class="toolbar">
+        <h1 class="grow">Access</h1>
+        <button type="button" aria-label="Refresh" title="Refresh" onClick={loading.reload}>
+          ↻
+        </button>
+      </div>
       <Loaded loading={loading}>
         {(state) => (
           <>
@@ -191,17 +191,10 @@ export function AccessView() {
             <AccessCheck {...state} />
             <Users state={state} onOpen={setDialog} />
             <Roles state={state} onOpen={setDialog} />
-            {dialog && (
-              <AccessDialog
-                dialog={dialog}
-                state={state}
-                onClose={() => setDialog(undefined)}
-                onDone={loading.reload}
-              />
-            )}
           </>
         )}
       </Loaded>
+      {dialog && <AccessDialog dialog={dialog} onClose={close} onDone={loading.reload} />}
     </div>
   );
 }

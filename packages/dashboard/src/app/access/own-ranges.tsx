@@ -1,7 +1,6 @@
 import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
-import { type KeyRange, readableRanges } from '../../gateway/readable-ranges.ts';
+import type { KeyRange } from '../../gateway/readable-ranges.ts';
 import { useDashboard } from '../shell/context.ts';
-import { useLoad } from '../shell/load.tsx';
 import { formatRoute, type View } from '../shell/router.ts';
 import { RangeName } from './range-name.tsx';
 
@@ -14,15 +13,14 @@ function prefixOf({ key, end }: KeyRange): ByteString {
 
 /** Tells a restricted user which keys a view can show, with a link to each range. */
 export function OwnRanges({ view }: { readonly view: View }) {
-  const { gateway, session } = useDashboard();
-  const { state } = useLoad((signal) => readableRanges(gateway, signal), [session.user.value]);
-  if (state.status !== 'ready' || state.value === undefined) return null;
-  if (state.value.length === 0) return <p class="message warning">Your roles allow you to read no keys.</p>;
+  const { readable } = useDashboard().rights.value;
+  if (readable === undefined) return null;
+  if (readable.length === 0) return <p class="message warning">Your roles allow you to read no keys.</p>;
   return (
     <div class="own-ranges">
       <p class="quiet">You see only what your roles allow:</p>
       <ul aria-label="Readable ranges">
-        {state.value.map((range) => (
+        {readable.map((range) => (
           <li key={range.key}>
             <a href={formatRoute(view, { prefix: prefixOf(range) })}>
               <RangeName range={range} />

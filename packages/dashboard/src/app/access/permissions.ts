@@ -1,6 +1,6 @@
 import type { ByteString } from '../../gateway/bytes.ts';
 import type { Permission } from '../../gateway/messages.ts';
-import { rootRole } from '../../gateway/readable-ranges.ts';
+import { type KeyRange, rootRole } from '../../gateway/readable-ranges.ts';
 
 /** A permission for one key, or for the keys from `key` to `end`. */
 export interface Grant {
@@ -23,6 +23,25 @@ export interface User {
 
 export function grantOf({ permType, key = '', range_end = '' }: Permission): Grant {
   return { canRead: permType !== 'WRITE', canWrite: permType !== undefined, key: atob(key), end: atob(range_end) };
+}
+
+export const permissionNames = { READ: 'Read', WRITE: 'Write', READWRITE: 'Read and write' } as const;
+export type PermissionType = keyof typeof permissionNames;
+
+export function typeOf({ canRead, canWrite }: Pick<Grant, 'canRead' | 'canWrite'>): PermissionType | undefined {
+  if (canRead) return canWrite ? 'READWRITE' : 'READ';
+  return canWrite ? 'WRITE' : undefined;
+}
+
+/** Returns what a role has been granted for exactly this range. etcd can store several permissions for one range. */
+export function grantFor(role: Role | undefined, { key, end }: KeyRange): Grant {
+  const grants = role?.grants.filter((grant) => grant.key === key && grant.end === end) ?? [];
+  return {
+    key,
+    end,
+    canRead: grants.some(({ canRead }) => canRead),
+    canWrite: grants.some(({ canWrite }) => canWrite),
+  };
 }
 
 function includes({ key: start, end }: Grant, key: ByteString): boolean {

@@ -2,7 +2,9 @@ import { type Alarm, type ClusterView, statusOf } from '@quorate/doctor';
 import { useState } from 'preact/hooks';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import type { DialogCallbacks } from '../shell/dialog.tsx';
+import { impossible, type Question, type Subject } from '../write/question.ts';
+import { WriteDialog } from '../write/write-dialog.tsx';
 import { nameOf } from './member-actions.tsx';
 
 /** The doctor explains the alarms. This tells how the buttons of the page do the same as its commands. */
@@ -12,9 +14,34 @@ const solutions: Readonly<Record<string, string>> = {
   CORRUPT: 'Clear it only when all members have the same data.',
 };
 
+function ClearDialog({ alarm: { name, memberId }, ...callbacks }: DialogCallbacks & { readonly alarm: Alarm }) {
+  const { gateway } = useDashboard();
+  const memberID = String(memberId);
+  const subject: Subject<boolean> = {
+    async read(signal) {
+      const { alarms = [] } = await gateway.call('maintenance/alarm', { action: 'GET' }, { signal });
+      return alarms.some((one) => (one.memberID ?? '0') === memberID && String(one.alarm ?? 'NONE') === name);
+    },
+    identify: (isActive) => isActive,
+    changeText: 'The alarm has come back.',
+  };
+  const ask = (isActive: boolean): Question =>
+    isActive
+      ? {
+          action: 'Clear',
+          content: <p>The cluster works as usual again. If the cause remains, the alarm comes back.</p>,
+          write: (signal) =>
+            gateway.call('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm: name }, { signal }),
+          isApplied: async (signal) => !(await subject.read(signal)),
+          notice: 'The alarm is cleared',
+        }
+      : impossible('Clear', 'This alarm has ended.');
+  return <WriteDialog title={`Clear the alarm ${name}`} subject={subject} ask={ask} {...callbacks} />;
+}
+
 /** Lists the alarms, each with a button that clears it. */
 export function Alarms({ view }: { readonly view: ClusterView }) {
-  const { gateway, monitor } = useDashboard();
+  const { monitor } = useDashboard();
   const [chosen, setChosen] = useState<Alarm>();
   // The member with the newest log comes first, and knows which alarms have ended.
   const alarms = view.responders.map(({ now }) => statusOf(now)).find(Boolean)?.alarms ?? [];
@@ -30,25 +57,13 @@ export function Alarms({ view }: { readonly view: ClusterView }) {
               </strong>{' '}
               {solutions[alarm.name]}
             </p>
-            <ActionButton onClick={() => setChosen(alarm)}>Clear the alarm…</ActionButton>
+            <ActionButton needs="administrator" onClick={() => setChosen(alarm)}>
+              Clear the alarm…
+            </ActionButton>
           </div>
         );
       })}
-      {chosen && (
-        <ActionDialog
-          title={`Clear the alarm ${chosen.name}`}
-          action="Clear"
-          onClose={() => setChosen(undefined)}
-          onAction={async () => {
-            const [memberID, alarm] = [String(chosen.memberId), chosen.name];
-            await gateway.call('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm });
-          }}
-          notice="The alarm is cleared"
-          onDone={monitor.refresh}
-        >
-          <p>The cluster works as usual again. If the cause remains, the alarm comes back.</p>
-        </ActionDialog>
-      )}
+      {chosen && <ClearDialog alarm={chosen} onClose={() => setChosen(undefined)} onDone={monitor.refresh} />}
     </>
   );
 }

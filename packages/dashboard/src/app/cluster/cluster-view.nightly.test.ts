@@ -45,6 +45,7 @@ dashboardSuite('a cluster of three members', {
         return (await response).ok();
       };
       await waitUntil('the new member', 20_000, isAccepted, 500);
+      await button(page, 'Close').click();
       const learner = member(page, 'Learner');
       await learner.getByRole('button', { name: /^Promote/ }).waitFor();
       await learner.getByRole('button', { name: /^Remove/ }).click();
@@ -117,6 +118,7 @@ dashboardSuite('a growing cluster', {
       await button(page, 'Add member…').click();
       await page.getByLabel('Peer addresses').fill(peerUrl);
       await button(page, 'Add').click();
+      await button(page, 'Close').click();
       await member(page, 'Learner').waitFor();
       await cluster.join('new', peerUrl);
       await button(page, 'Promote new').click();

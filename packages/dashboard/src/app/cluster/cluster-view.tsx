@@ -15,6 +15,7 @@ import { Members } from './members.tsx';
 
 function Content({ examination }: { readonly examination: Examination }) {
   const { monitor } = useDashboard();
+  const isCutOff = monitor.hasLostOwnMember.value;
   const { view, findings } = examination;
   const report = loadOf(examination);
   const load = report?.members.some(counts) ? report : undefined;
@@ -25,16 +26,13 @@ function Content({ examination }: { readonly examination: Examination }) {
     <>
       <Health examination={examination} />
       <Alarms view={view} />
-      <Findings findings={findings} />
+      {!isCutOff && <Findings findings={findings} />}
       <section aria-labelledby="members-title">
         <div class="toolbar">
           <h2 id="members-title" class="grow">
             Members
           </h2>
-          <Maintenance
-            revision={Math.max(0, ...view.responders.map(({ now }) => now.revision))}
-            onDone={monitor.refresh}
-          />
+          <Maintenance examination={examination} />
         </div>
         <Members examination={examination} />
       </section>

@@ -41,7 +41,8 @@ function summarize({ view, findings }: Examination): Summary {
 
 /** Tells whether the cluster is healthy, and how many failures it tolerates. */
 export function Health({ examination }: { readonly examination: Examination }) {
-  const isOutdated = useDashboard().gateway.service.value === 'none';
+  const { gateway, monitor } = useDashboard();
+  const isOutdated = gateway.service.value === 'none' || monitor.hasLostOwnMember.value;
   const { level, title, text } = isOutdated
     ? unknown('Below is the last state that the page has read.')
     : summarize(examination);

@@ -1,64 +1,41 @@
 import { useState } from 'preact/hooks';
+import { unlessFails } from '../../gateway/errors.ts';
+import type { Examination } from '../monitor/examine-cluster.ts';
 import { ActionButton } from '../shell/action-button.tsx';
+import { ActionDialog, useCloseSignal } from '../shell/action-dialog.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, type DialogCallbacks, useCloseSignal } from '../shell/dialog.tsx';
-import { Checkbox, TextField } from '../shell/fields.tsx';
+import type { DialogCallbacks } from '../shell/dialog.tsx';
+import { TextField } from '../shell/fields.tsx';
 import { formatBytes } from '../shell/format.ts';
 import { saveFile } from '../shell/save-file.ts';
+import { noSubject, type Question } from '../write/question.ts';
+import { WriteDialog } from '../write/write-dialog.tsx';
+import { AddMemberDialog } from './add-member-dialog.tsx';
 import { downloadSnapshot } from './snapshot.ts';
 
-function AddMemberDialog(props: DialogCallbacks) {
-  const { gateway } = useDashboard();
-  const [urls, setUrls] = useState('');
-  const [isLearner, setLearner] = useState(true);
-  return (
-    <ActionDialog
-      title="Add a member"
-      action="Add"
-      onAction={() => gateway.call('cluster/member/add', { peerURLs: urls.trim().split(/[\s,]+/), isLearner })}
-      notice="The member is added. Start it now."
-      {...props}
-    >
-      <p>
-        This tells the cluster about a new member. Start the member afterwards, with{' '}
-        <code>--initial-cluster-state</code> <code>existing</code>.
-      </p>
-      <TextField
-        label="Peer addresses"
-        code
-        value={urls}
-        placeholder="http://10.0.0.4:2380"
-        onInput={setUrls}
-        required
-      />
-      <Checkbox
-        label="As a learner, which gets the data first and does not vote"
-        checked={isLearner}
-        onChange={setLearner}
-      />
-    </ActionDialog>
-  );
-}
-
-function CompactDialog({ revision, ...props }: DialogCallbacks & { readonly revision: number }) {
+function CompactDialog({ revision, ...callbacks }: DialogCallbacks & { readonly revision: number }) {
   const { gateway } = useDashboard();
   const [typed, setTyped] = useState(String(revision));
+  const chosen = Number(typed);
+  const ask = (): Question => ({
+    action: 'Compact',
+    isDangerous: true,
+    confirmation: 'compact',
+    write: (signal) => gateway.call('kv/compaction', { revision: chosen, physical: true }, { signal }),
+    async isApplied(signal) {
+      const request = { key: btoa('health'), revision: chosen - 1, count_only: true };
+      return (await unlessFails('ErrGRPCCompacted', gateway.call('kv/range', request, { signal }))) === undefined;
+    },
+    notice: `The history before revision ${typed} is removed`,
+  });
   return (
-    <ActionDialog
-      title="Compact the history"
-      action="Compact"
-      dangerous
-      confirmation="compact"
-      onAction={() => gateway.call('kv/compaction', { revision: Number(typed), physical: true })}
-      notice={`The history before revision ${typed} is removed`}
-      {...props}
-    >
+    <WriteDialog title="Compact the history" subject={noSubject} ask={ask} {...callbacks}>
       <p>
         This removes the old versions of all keys before the revision. Nobody can read them again. The current keys
         stay.
       </p>
       <TextField label="Revision" type="number" min={1} max={revision} value={typed} onInput={setTyped} required />
-    </ActionDialog>
+    </WriteDialog>
   );
 }
 
@@ -98,17 +75,22 @@ function SnapshotDialog({ onClose }: DialogCallbacks) {
 type OpenDialog = 'add' | 'compact' | 'snapshot';
 
 /** The actions for the whole cluster. */
-export function Maintenance({ revision, onDone }: { readonly revision: number; readonly onDone: () => void }) {
+export function Maintenance({ examination }: { readonly examination: Examination }) {
+  const revision = Math.max(0, ...examination.view.responders.map(({ now }) => now.revision));
   const [open, setOpen] = useState<OpenDialog>();
-  const props = { onClose: () => setOpen(undefined), onDone };
+  const props = { onClose: () => setOpen(undefined), onDone: useDashboard().monitor.refresh };
   return (
     <div class="toolbar">
-      <ActionButton onClick={() => setOpen('add')}>Add member…</ActionButton>
-      <ActionButton onClick={() => setOpen('compact')}>Compact…</ActionButton>
-      <ActionButton isLocal onClick={() => setOpen('snapshot')}>
+      <ActionButton needs="administrator" onClick={() => setOpen('add')}>
+        Add member…
+      </ActionButton>
+      <ActionButton needs="administrator" onClick={() => setOpen('compact')}>
+        Compact…
+      </ActionButton>
+      <ActionButton needs="administrator" isLocal onClick={() => setOpen('snapshot')}>
         Snapshot…
       </ActionButton>
-      {open === 'add' && <AddMemberDialog {...props} />}
+      {open === 'add' && <AddMemberDialog {...props} examination={examination} />}
       {open === 'compact' && <CompactDialog {...props} revision={revision} />}
       {open === 'snapshot' && <SnapshotDialog {...props} />}
     </div>

@@ -1,11 +1,14 @@
 import type { MemberLoad } from '@quorate/api';
 import { type Reading, statusOf, type ViewedMember } from '@quorate/doctor';
+import { useState } from 'preact/hooks';
 import { DashboardLink } from '../monitor/dashboard-link.tsx';
 import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
+import { useDashboard } from '../shell/context.ts';
 import { Facts } from '../shell/facts.tsx';
 import { formatBytes, formatCount, formatMilliseconds, formatNumber, formatRate } from '../shell/format.ts';
 import { Line } from '../shell/text.tsx';
-import { MemberActions, nameOf } from './member-actions.tsx';
+import { type MemberAction, MemberActions, nameOf } from './member-actions.tsx';
+import { MemberDialog } from './member-dialog.tsx';
 
 /** etcd before 3.6 has its quota only in the metrics. This is the default of all versions. */
 const defaultQuota = 2 * 1024 ** 3;
@@ -96,10 +99,11 @@ function roleOf({ member, examination: { view } }: MemberProps): 'Leader' | 'Fol
   return member.id === leader ? 'Leader' : 'Follower';
 }
 
-function MemberCard(props: MemberProps) {
+function MemberCard({ onOpen, ...props }: MemberProps & { readonly onOpen: (action: MemberAction) => void }) {
   const { member, examination } = props;
   const now = examination.view.responderOf(member.id)?.now;
   const role = roleOf(props);
+  const leader = examination.view.members.find((one) => roleOf({ member: one, examination }) === 'Leader');
   const problem = isMissing(member) ? 'Unreachable' : now?.hasLeader === false ? 'Without leader' : undefined;
   return (
     <li class={`member ${problem === undefined ? '' : 'failed'}`}>
@@ -114,17 +118,30 @@ function MemberCard(props: MemberProps) {
         {now?.version && <span class="quiet">version {now.version}</span>}
       </div>
       {now === undefined ? <MissingStatus member={member} /> : <MemberFacts {...props} now={now} />}
-      <MemberActions {...props} isFollower={role === 'Follower'} />
+      <MemberActions {...props} isFollower={role === 'Follower'} leader={leader} onOpen={onOpen} />
     </li>
   );
 }
 
 export function Members({ examination }: { readonly examination: Examination }) {
+  const { monitor } = useDashboard();
+  // The dialog outlasts the card of a removed member.
+  const [open, setOpen] = useState<{ readonly action: MemberAction; readonly member: ViewedMember }>();
   return (
-    <ul class="members" aria-label="Members">
-      {examination.view.members.map((member) => (
-        <MemberCard key={member.id} member={member} examination={examination} />
-      ))}
-    </ul>
+    <>
+      <ul class="members" aria-label="Members">
+        {examination.view.members.map((member) => (
+          <MemberCard
+            key={member.id}
+            member={member}
+            examination={examination}
+            onOpen={(action) => setOpen({ action, member })}
+          />
+        ))}
+      </ul>
+      {open && (
+        <MemberDialog {...open} examination={examination} onClose={() => setOpen(undefined)} onDone={monitor.refresh} />
+      )}
+    </>
   );
 }

@@ -1,7 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { explain } from '../../gateway/errors.ts';
-import { type KeyValue, readKey } from '../../gateway/keys.ts';
+import { keyRange } from '../access/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { formatNumber } from '../shell/format.ts';
@@ -32,7 +31,11 @@ function VersionDetails({
         <button type="button" onClick={() => router.change({ at: String(revision), show: undefined })}>
           Show all keys as of this revision
         </button>
-        {type === 'put' && onRestore && <ActionButton onClick={onRestore}>Restore this version…</ActionButton>}
+        {type === 'put' && onRestore && (
+          <ActionButton needs={{ write: keyRange(router.route.value.parameters.key ?? '') }} onClick={onRestore}>
+            Restore this version…
+          </ActionButton>
+        )}
       </div>
       {previous !== undefined && <DifferenceView before={previous} after={value} />}
       {type === 'put' && <ContentView key={revision} value={value} />}
@@ -48,15 +51,10 @@ export function HistoryView({
   readonly selected: ByteString;
   readonly onRestored: () => void;
 }) {
-  const { gateway, notices } = useDashboard();
+  const { gateway } = useDashboard();
   const history = useMemo(() => new KeyHistory(gateway, selected), [gateway, selected]);
   const [chosen, setChosen] = useState<number>();
-  const [restoring, setRestoring] = useState<{ readonly version: Version; readonly current: KeyValue | undefined }>();
-  const restore = (version: Version) =>
-    readKey(gateway, selected).then(
-      ({ keyValue }) => setRestoring({ version, current: keyValue }),
-      (problem: unknown) => notices.show(explain(problem)),
-    );
+  const [restoring, setRestoring] = useState<Version>();
   useEffect(() => {
     const controller = new AbortController();
     history.run(controller.signal);
@@ -91,14 +89,14 @@ export function HistoryView({
           </li>
         ))}
       </ol>
-      {shown && <VersionDetails version={shown} onRestore={shown === versions[0] ? undefined : () => restore(shown)} />}
+      {shown && (
+        <VersionDetails version={shown} onRestore={shown === versions[0] ? undefined : () => setRestoring(shown)} />
+      )}
       {restoring && (
         <ReviewDialog
           purpose="restore"
-          change={{ ...restoring.version, key: selected }}
-          original={restoring.current}
-          baseRevision={restoring.current?.modRevision ?? 0}
-          onSaved={() => {
+          change={{ ...restoring, key: selected }}
+          onDone={() => {
             setChosen(undefined);
             onRestored();
           }}

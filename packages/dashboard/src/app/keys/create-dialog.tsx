@@ -1,11 +1,13 @@
 import { useState } from 'preact/hooks';
-import { type ByteString, displayName, fromEditedName, fromText } from '../../gateway/bytes.ts';
-import { saveKey } from '../../gateway/keys.ts';
+import { type ByteString, fromEditedName, fromText, toEditedName } from '../../gateway/bytes.ts';
+import { readKey } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
 import { CodeField } from '../value/code-field.tsx';
 import { useLanguage } from '../value/syntax.tsx';
+import { noSubject, type Question } from '../write/question.ts';
+import { WriteDialog } from '../write/write-dialog.tsx';
+import { createKey } from './create-key.ts';
 
 interface CreateDialogProps {
   /** The key starts with it, as a suggestion. */
@@ -15,25 +17,30 @@ interface CreateDialogProps {
 }
 
 export function CreateDialog({ prefix, onClose, onCreated }: CreateDialogProps) {
-  const { gateway, notices } = useDashboard();
-  const [name, setName] = useState(displayName(prefix));
+  const { gateway } = useDashboard();
+  const [name, setName] = useState(toEditedName(prefix));
   const [value, setValue] = useState('');
   const [seconds, setSeconds] = useState('');
   const [language, setLanguage] = useLanguage(name, '', value);
-  const create = async () => {
-    const key = fromEditedName(name, prefix);
-    const ttl = Number(seconds);
-    const lease = ttl > 0 ? (await gateway.call('lease/grant', { TTL: ttl })).ID : undefined;
-    const result = await saveKey(gateway, key, fromText(value), { baseRevision: 0, lease });
-    if (!result.saved) {
-      if (lease !== undefined) await gateway.call('lease/revoke', { ID: lease });
-      throw new Error('This key exists already. Choose another name, or edit it.');
-    }
-    notices.show('The key is created');
-    onCreated(key);
-  };
+  const key = fromEditedName(name, prefix);
+  const ask = (): Question => ({
+    action: 'Create',
+    async write(signal) {
+      if (!(await createKey(gateway, { key, value: fromText(value), ttlSeconds: Number(seconds) }, signal)))
+        throw new Error('This key exists already. Choose another name, or edit it.');
+    },
+    isApplied: async (signal) => (await readKey(gateway, key, 0, signal)).keyValue?.value === fromText(value),
+    notice: 'The key is created',
+  });
   return (
-    <ActionDialog title="Create a key" action="Create" wide onAction={create} onClose={onClose}>
+    <WriteDialog
+      title="Create a key"
+      wide
+      subject={noSubject}
+      ask={ask}
+      onClose={onClose}
+      onDone={() => onCreated(key)}
+    >
       <TextField label="Key" code value={name} onInput={setName} required />
       <CodeField label="Value" text={value} onInput={setValue} language={language} onLanguage={setLanguage} />
       <TextField
@@ -44,6 +51,6 @@ export function CreateDialog({ prefix, onClose, onCreated }: CreateDialogProps) 
         value={seconds}
         onInput={setSeconds}
       />
-    </ActionDialog>
+    </WriteDialog>
   );
 }

@@ -127,8 +127,7 @@ dashboardSuite('the keys', {
       await page.getByRole('textbox', { name: 'Value' }).fill('mine');
       await put(endpoint, '/edit/2', 'theirs');
       await button(page, 'Review the change').click();
-      await button(page, 'Save').click();
-      await page.getByText('Somebody else has changed this key meanwhile').waitFor();
+      await page.getByText('This key has changed meanwhile').waitFor();
       await page.getByText('removed: theirs').waitFor();
       assert.equal(await storedValue(endpoint, '/edit/2'), 'theirs');
       await button(page, 'Save over it').click();
@@ -244,7 +243,7 @@ dashboardSuite('the keys', {
       );
     });
 
-    testPage('Cancel ends an import', async ({ page, open, front }) => {
+    testPage('Stop ends an import', async ({ page, open, front }) => {
       await open('keys');
       await button(page, 'Import…').click();
       const buffer = Buffer.from('{"key":"/cancelled","value":""}');
@@ -253,7 +252,7 @@ dashboardSuite('the keys', {
       const writes = front.hold((_, body) => body.includes('request_put'));
       await button(page, 'Import').click();
       await waitUntil('the write', 20_000, () => writes.length > 0);
-      await button(page, 'Cancel').click();
+      await button(page, 'Stop').click();
       await waitUntil('the page to abort the write', 20_000, () => writes[0]?.destroyed === true);
       await page.getByText('The import has stopped: 0 keys written').waitFor();
     });

@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type ByteString, displayName, fromText } from '../../gateway/bytes.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
+import { folderRange } from '../access/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
@@ -84,7 +85,9 @@ function EmptyTree({ prefix, onCreate }: { readonly prefix: ByteString; readonly
   return (
     <div class="message quiet">
       <p>{prefix === '' ? 'The cluster has no keys yet.' : 'No key has this prefix.'}</p>
-      <ActionButton onClick={onCreate}>Create a key</ActionButton>
+      <ActionButton needs="anyWrite" onClick={onCreate}>
+        Create a key
+      </ActionButton>
     </div>
   );
 }
@@ -181,15 +184,26 @@ export function KeysView() {
         {text === '' && <SizeSummary tree={tree} measuring={measuring} />}
         {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">
-          <ActionButton class="primary" onClick={() => setDialog('create')}>
+          <ActionButton needs="anyWrite" class="primary" onClick={() => setDialog('create')}>
             Create…
           </ActionButton>
-          <ActionButton onClick={() => setDialog('import')}>Import…</ActionButton>
+          <ActionButton needs="anyWrite" onClick={() => setDialog('import')}>
+            Import…
+          </ActionButton>
           {/* These act on a whole prefix, and not on the results of a search. */}
-          <ActionButton isLocal disabled={text !== ''} onClick={() => setDialog('export')}>
+          <ActionButton
+            needs={{ read: folderRange(folder) }}
+            isLocal
+            disabled={text !== ''}
+            onClick={() => setDialog('export')}
+          >
             Export…
           </ActionButton>
-          <ActionButton disabled={text !== '' || revision > 0} onClick={() => setDialog('delete')}>
+          <ActionButton
+            needs={{ write: folderRange(folder) }}
+            disabled={text !== '' || revision > 0}
+            onClick={() => setDialog('delete')}
+          >
             Delete all…
           </ActionButton>
         </div>
@@ -209,7 +223,7 @@ export function KeysView() {
           }}
         />
       )}
-      {dialog === 'delete' && <DeleteFolderDialog prefix={folder} onClose={close} onDeleted={refresh} />}
+      {dialog === 'delete' && <DeleteFolderDialog prefix={folder} onClose={close} onDone={refresh} />}
       {dialog === 'export' && <ExportDialog prefix={folder} revision={revision} onClose={close} />}
       {dialog === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
     </div>

@@ -1,13 +1,16 @@
 import type { ExportFormat, FileKind } from '@quorate/transfer';
 import { useState } from 'preact/hooks';
 import { type ByteString, fromText } from '../../gateway/bytes.ts';
+import { explain, isAbort, isOutcomeUnknown } from '../../gateway/errors.ts';
+import { ActionDialog, stayOpen, useCloseSignal } from '../shell/action-dialog.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, stayOpen, useCloseSignal } from '../shell/dialog.tsx';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatCount, formatNumber } from '../shell/format.ts';
 import { ErrorMessage, useLoad } from '../shell/load.tsx';
 import { saveFile } from '../shell/save-file.ts';
 import { KeyName, Line } from '../shell/text.tsx';
+import { noSubject, type Question } from '../write/question.ts';
+import { WriteDialog } from '../write/write-dialog.tsx';
 import type { ImportSource, Preview } from './transfer.ts';
 
 const formats = { json: 'JSON Lines', yaml: 'YAML' };
@@ -135,41 +138,50 @@ interface ImportDialogProps {
 }
 
 export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
-  const { gateway, notices } = useDashboard();
+  const { gateway } = useDashboard();
   const [inputs, setInputs] = useState<ImportInputs>({ file: undefined, kind: '', prefix: '', edits: 0 });
   const edit = (change: Partial<ImportInputs>) => setInputs((last) => ({ ...last, ...change, edits: last.edits + 1 }));
   const { state, checked, plan } = usePreview(inputs);
-  const [written, setWritten] = useState<number>();
-  const signal = useCloseSignal();
-  const write = async () => {
-    if (plan === undefined) return stayOpen;
+  const [written, setWritten] = useState<string>();
+  const write = async (signal: AbortSignal) => {
+    if (plan === undefined) return undefined;
     const { previewImport, startImport } = await import('./transfer.ts');
-    if ((await previewImport(gateway, plan.source, { signal, onProgress() {} })).checksum !== plan.preview.checksum) {
+    setWritten(undefined);
+    const checkedAgain = await previewImport(gateway, plan.source, { signal, onProgress() {} }).catch(
+      (error: unknown) => {
+        throw new Error(`Nothing was written. ${isAbort(error) ? 'You have stopped the import.' : explain(error)}`);
+      },
+    );
+    if (checkedAgain.checksum !== plan.preview.checksum) {
       edit({});
       throw new Error('Keys have changed since the preview, so nothing was written. Check the new preview.');
     }
-    const { importer, done } = startImport(gateway, plan.source, { signal, onProgress: setWritten });
-    await done.finally(onImported).catch((error: unknown) => {
+    const onProgress = (count: number) => setWritten(`${formatCount(count, 'key')} written`);
+    const { importer, done } = startImport(gateway, plan.source, checkedAgain.revision, { signal, onProgress });
+    await done.catch((error: unknown) => {
       const { writtenKeys, unconfirmedKeys } = importer;
-      const unknown = unconfirmedKeys > 0 ? `, and possibly ${formatNumber(unconfirmedKeys)} more` : '';
-      setWritten(writtenKeys);
-      notices.show(`The import has stopped: ${formatCount(writtenKeys, 'key')} written${unknown}`);
+      const unknown =
+        unconfirmedKeys > 0 && isOutcomeUnknown(error) ? `, and possibly ${formatNumber(unconfirmedKeys)} more` : '';
+      setWritten(`The import has stopped: ${formatCount(writtenKeys, 'key')} written${unknown}`);
+      edit({});
+      onImported();
       throw error;
     });
-    // The keys may have changed during the import.
     const news = importer.warnings.messages().filter((warning) => !plan.preview.warnings.includes(warning));
     const summary = `${formatCount(importer.writtenKeys, 'key')} imported, ${formatNumber(importer.counts.unchanged)} unchanged`;
-    notices.show([summary, ...news].join('. Warning: '));
-    return undefined;
+    return [summary, ...news].join('. Warning: ');
   };
+  // The preview depends on the inputs, so the dialog reads it as a part of its form.
+  const ask = (): Question => ({ action: 'Import', isDisabled: plan === undefined, write, notice: '' });
   return (
-    <ActionDialog
+    <WriteDialog
       title="Import keys"
-      action="Import"
       wide
-      disabled={plan === undefined}
+      stopLabel="Stop"
+      subject={noSubject}
+      ask={ask}
       onClose={onClose}
-      onAction={write}
+      onDone={onImported}
     >
       <p>
         Choose an export of Quorate, etcdctl or Consul, JSON, YAML or <code>.env</code>. A preview appears before
@@ -190,7 +202,7 @@ export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
       {state.status === 'loading' && inputs.file && <p role="status">{formatCount(checked, 'key')} checked</p>}
       {state.status === 'failed' && <ErrorMessage error={state.error} onRetry={() => edit({})} />}
       {plan !== undefined && <PreviewLists {...plan.preview} />}
-      {written !== undefined && <p role="status">{formatCount(written, 'key')} written</p>}
-    </ActionDialog>
+      {written !== undefined && <p role="status">{written}</p>}
+    </WriteDialog>
   );
 }

@@ -42,6 +42,8 @@ export interface ImportSource {
 export interface Preview {
   /** Changes when one of the keys gets another value or lease in the cluster. */
   readonly checksum: number;
+  /** The revision of the cluster at the first read of the preview. */
+  readonly revision: number;
   readonly counts: Readonly<Record<Effect, number>>;
   /** Has the first keys of each effect. */
   readonly keys: Readonly<Record<Effect, ByteString[]>>;
@@ -55,22 +57,46 @@ const storedKey = ({ key, value, lease }: KeyValue): StoredKey => ({
 });
 const base64 = (bytes: Uint8Array): string => btoa(fromBytes(bytes));
 
-function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
-  const commit = (success: readonly object[]) => gateway.call('kv/txn', { success }, { signal });
+/** @param confirmedRevision writes fail for keys that others have changed after this revision */
+function clusterOf(
+  gateway: Gateway,
+  signal: AbortSignal,
+  confirmedRevision = 0,
+): Destination & { readonly firstRevision: () => number } {
+  const commit = (success: readonly object[], compare: readonly object[] = []) =>
+    gateway.call('kv/txn', { compare, success }, { signal });
+  const readAll = (keys: readonly Uint8Array[]) => commit(keys.map((key) => ({ request_range: { key: base64(key) } })));
+  // A file may have a key twice.
+  const ownRevisions = new Set<number>();
+  let firstRevision = 0;
   return {
+    firstRevision: () => firstRevision,
     ttls: new LeaseTtls(async (id) =>
       Number((await gateway.call('lease/timetolive', { ID: String(id) }, { signal })).grantedTTL ?? 0),
     ),
     async read(keys) {
-      const { responses = [] } = await commit(keys.map((key) => ({ request_range: { key: base64(key) } })));
+      const { responses = [], header } = await readAll(keys);
+      firstRevision ||= Number(header?.revision ?? 0);
       return responses.map(({ response_range }) => response_range?.kvs?.map(keyValueOf).map(storedKey)[0]);
     },
     async write(keys) {
-      await commit(
-        keys.map(({ key, value, lease }) => ({
-          request_put: { key: base64(key), value: base64(value), lease: String(lease) },
-        })),
-      );
+      const puts = keys.map(({ key, value, lease }) => ({
+        request_put: { key: base64(key), value: base64(value), lease: String(lease) },
+      }));
+      const commitAfter = (revision: number) =>
+        commit(
+          puts,
+          keys.map(({ key }) => ({ key: base64(key), target: 'MOD', result: 'LESS', mod_revision: revision + 1 })),
+        );
+      let result = await commitAfter(confirmedRevision);
+      if (!result.succeeded) {
+        const { responses = [], header } = await readAll(keys.map(({ key }) => key));
+        const revisions = responses.map(({ response_range }) => Number(response_range?.kvs?.[0]?.mod_revision ?? 0));
+        if (revisions.every((revision) => revision <= confirmedRevision || ownRevisions.has(revision)))
+          result = await commitAfter(Number(header?.revision ?? 0));
+      }
+      if (!result.succeeded) throw new Error('Keys have changed since the preview. Check the new preview.');
+      ownRevisions.add(Number(result.header?.revision ?? 0));
     },
     grant: async (TTL) => BigInt((await gateway.call('lease/grant', { TTL }, { signal })).ID ?? 0),
     async clusterId(key) {
@@ -140,23 +166,31 @@ export async function previewImport(
     if (keys[effect].length < previewKeysMax) keys[effect].push(fromBytes(key));
     onProgress(++count);
   };
-  const importer = new Importer(clusterOf(gateway, signal), {
+  const cluster = clusterOf(gateway, signal);
+  const importer = new Importer(cluster, {
     isDryRun: true,
     originalLeases: leasePolicyOf(source),
     onKey,
   });
   await run(importer, source);
-  return { checksum, counts: importer.counts, keys, warnings: importer.warnings.messages() };
+  return {
+    checksum,
+    revision: cluster.firstRevision(),
+    counts: importer.counts,
+    keys,
+    warnings: importer.warnings.messages(),
+  };
 }
 
 /** Starts to write the keys of a file. The importer tells what was written, also if `done` rejects. */
 export function startImport(
   gateway: Gateway,
   source: ImportSource,
+  confirmedRevision: number,
   { onProgress, signal }: TaskOptions,
 ): { readonly importer: Importer; readonly done: Promise<void> } {
   const onKey = (): void => onProgress(importer.writtenKeys);
-  const importer = new Importer(clusterOf(gateway, signal), {
+  const importer = new Importer(clusterOf(gateway, signal, confirmedRevision), {
     isDryRun: false,
     originalLeases: leasePolicyOf(source),
     onKey,

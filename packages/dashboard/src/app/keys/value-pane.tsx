@@ -1,16 +1,17 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { deleteKey, type KeyValue } from '../../gateway/keys.ts';
+import type { KeyValue } from '../../gateway/keys.ts';
+import { keyRange } from '../access/rights.ts';
 import { HistoryView } from '../history/history-view.tsx';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
 import { Facts } from '../shell/facts.tsx';
 import { formatNumber } from '../shell/format.ts';
 import { Loaded } from '../shell/load.tsx';
 import { KeyName } from '../shell/text.tsx';
 import { ContentView } from '../value/content-view.tsx';
 import { CopyDialog } from '../value/copy-dialog.tsx';
+import { DeleteKeyDialog } from '../value/delete-key-dialog.tsx';
 import { Editor } from '../value/editor.tsx';
 import { useFollowedKey } from '../value/followed-key.ts';
 import { LeaseInfo } from '../value/lease-info.tsx';
@@ -32,27 +33,6 @@ const factsOf = ({ modRevision, createRevision, version, lease }: KeyValue) => (
   Lease: lease !== '0' && <LeaseInfo id={lease} />,
 });
 
-function DeleteDialog({ source: { key, modRevision }, ...props }: DialogCallbacks & { readonly source: KeyValue }) {
-  const { gateway } = useDashboard();
-  return (
-    <ActionDialog
-      title="Delete the key"
-      action="Delete"
-      dangerous
-      onAction={async () => {
-        if (!(await deleteKey(gateway, key, modRevision)))
-          throw new Error('Somebody else has changed this key meanwhile. It was not deleted; look at it again.');
-      }}
-      notice="The key is deleted"
-      {...props}
-    >
-      <p>
-        This deletes <KeyName value={key} /> for all clients. Its history remains until the next compaction.
-      </p>
-    </ActionDialog>
-  );
-}
-
 const actions = ['Copy', 'Rename', 'Delete'] as const;
 
 function CurrentValue({
@@ -62,9 +42,10 @@ function CurrentValue({
   onChanged,
 }: ValuePaneProps & { readonly keyValue: KeyValue | undefined }) {
   const { drafts } = useDashboard();
-  // The editor and the dialogs keep the version that the user saw, so that they notice the changes of others.
+  // The editor keeps the version that the user saw, so that it notices the changes of others.
   const [edited, setEdited] = useState(revision === 0 ? drafts.get(selected)?.base : undefined);
-  const [dialog, setDialog] = useState<{ readonly action: (typeof actions)[number]; readonly source: KeyValue }>();
+  const [dialog, setDialog] = useState<(typeof actions)[number]>();
+  const write = { write: keyRange(selected) };
   const close = () => setDialog(undefined);
   return (
     <>
@@ -87,9 +68,15 @@ function CurrentValue({
         <ContentView value={keyValue.value}>
           {revision === 0 && (
             <>
-              <ActionButton onClick={() => setEdited(keyValue)}>Edit</ActionButton>
+              <ActionButton needs={write} onClick={() => setEdited(keyValue)}>
+                Edit
+              </ActionButton>
               {actions.map((action) => (
-                <ActionButton key={action} onClick={() => setDialog({ action, source: keyValue })}>
+                <ActionButton
+                  key={action}
+                  needs={action === 'Copy' ? 'anyWrite' : write}
+                  onClick={() => setDialog(action)}
+                >
                   {action}…
                 </ActionButton>
               ))}
@@ -97,10 +84,10 @@ function CurrentValue({
           )}
         </ContentView>
       )}
-      {dialog?.action === 'Delete' ? (
-        <DeleteDialog source={dialog.source} onClose={close} onDone={onChanged} />
+      {dialog === 'Delete' ? (
+        <DeleteKeyDialog selected={selected} onClose={close} onDone={onChanged} />
       ) : (
-        dialog && <CopyDialog action={dialog.action} source={dialog.source} onClose={close} onDone={onChanged} />
+        dialog && <CopyDialog action={dialog} selected={selected} onClose={close} onDone={onChanged} />
       )}
     </>
   );

@@ -62,7 +62,7 @@ function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onR
     </ul>
   );
   const revokeButton = (lease: LeaseState) => (
-    <ActionButton aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
+    <ActionButton needs="anyWrite" aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
       Revoke…
     </ActionButton>
   );

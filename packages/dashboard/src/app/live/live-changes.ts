@@ -12,6 +12,8 @@ export interface TimedChange extends KeyChange {
   readonly time: Date;
 }
 
+export type TypeFilter = 'all' | 'put' | 'delete';
+
 export type WatchState =
   | { readonly status: 'connecting' | 'watching' | 'noLeader' }
   | { readonly status: 'interrupted' | 'failed'; readonly error: unknown };
@@ -35,8 +37,11 @@ export class LiveChanges {
   readonly rangeCount: Signal<number> = signal(1);
   /** Changes before this revision were compacted while the watch was interrupted; 0 if none were. */
   readonly gapRevision: Signal<number> = signal(0);
+  /** The list shows only the keys that contain this text, and only the changes of this type. */
+  readonly text: Signal<string> = signal('');
+  readonly type: Signal<TypeFilter> = signal('all');
+  readonly prefix: ByteString;
   private readonly gateway: Gateway;
-  private readonly prefix: ByteString;
   private readonly watched = new Set<KeyRange>();
   private lastId = 0;
 

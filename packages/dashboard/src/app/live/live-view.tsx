@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { displayName, fromText, preview } from '../../gateway/bytes.ts';
 import { isOutage } from '../../gateway/errors.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
@@ -10,9 +10,7 @@ import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
 import { DifferenceView } from '../value/difference-view.tsx';
 import { kubernetesTitle } from '../value/kubernetes.ts';
-import { LiveChanges, type TimedChange, type WatchState, watchesMax } from './live-changes.ts';
-
-type TypeFilter = 'all' | 'put' | 'delete';
+import { type LiveChanges, type TimedChange, type TypeFilter, type WatchState, watchesMax } from './live-changes.ts';
 
 const typeFilters: Readonly<Record<TypeFilter, string>> = { all: 'All', put: 'Written', delete: 'Deleted' };
 const previewBytesMax = 200;
@@ -109,16 +107,11 @@ function Problems({ live }: { readonly live: LiveChanges }) {
 
 /** Shows changes under a prefix as they happen. */
 export function LiveView() {
-  const { gateway, router } = useDashboard();
+  const { live: kept, router } = useDashboard();
   const { prefix = '' } = router.route.value.parameters;
-  const live = useMemo(() => new LiveChanges(gateway, prefix), [gateway, prefix]);
-  const [text, setText] = useState('');
-  const [type, setType] = useState<TypeFilter>('all');
-  useEffect(() => {
-    const controller = new AbortController();
-    live.run(controller.signal);
-    return () => controller.abort();
-  }, [live]);
+  const live = useMemo(() => kept.enter(prefix), [kept, prefix]);
+  useLayoutEffect(() => () => kept.leave(), [kept]);
+  const [text, type] = [live.text.value, live.type.value];
   const state = live.state.value;
   const isPaused = live.isPaused.value;
   const wanted = text.toLowerCase();
@@ -131,8 +124,8 @@ export function LiveView() {
       <h1>Live changes</h1>
       <div class="live-controls">
         <PrefixForm key={prefix} />
-        <TextField label="Key contains" type="search" value={text} onInput={setText} />
-        <SelectField label="Changes" value={type} onChange={setType} options={typeFilters} />
+        <TextField label="Key contains" type="search" value={text} onInput={(next) => (live.text.value = next)} />
+        <SelectField label="Changes" value={type} onChange={(next) => (live.type.value = next)} options={typeFilters} />
         <div class="toolbar">
           <button type="button" aria-pressed={isPaused} onClick={() => live.setPaused(!isPaused)}>
             {isPaused ? 'Continue' : 'Pause'}

@@ -1,31 +1,33 @@
 import { useState } from 'preact/hooks';
+import { ActionDialog, stayOpen, useCloseSignal } from '../shell/action-dialog.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
+import { authenticate, credentialsOf } from './credentials.ts';
 
 /** Asks for a user and a password, or for a token, when the cluster wants one. */
 export function LoginDialog() {
-  const { gateway, session } = useDashboard();
-  const [name, setName] = useState(session.user.value);
+  const { gateway, prompt, sessions } = useDashboard();
+  const [name, setName] = useState(gateway.tokenUser);
   const [password, setPassword] = useState('');
   const [token, setToken] = useState('');
   const [withToken, setWithToken] = useState(false);
-  const reason = session.asksFor.value;
+  const signal = useCloseSignal();
   return (
     <ActionDialog
       title="Sign in"
       action="Sign in"
       cancelLabel="Not now"
       isLocal={withToken}
-      onClose={() => session.decline()}
+      onClose={() => prompt.decline()}
       onAction={async () => {
-        if (withToken) session.useToken(gateway, token.trim());
-        else await session.authenticate(gateway, name, password);
+        const credentials = withToken ? credentialsOf(token.trim()) : await authenticate(gateway, name, password);
+        if (!signal.aborted) sessions.signIn(credentials);
+        return stayOpen;
       }}
     >
       <p>
-        {reason === 'expired'
-          ? 'Your session has expired. Nothing that you typed is lost.'
+        {gateway.token !== ''
+          ? `Your session has expired. ${gateway.tokenUser === '' ? 'The page starts anew after you sign in.' : 'If you sign in as the same user, nothing that you typed is lost.'}`
           : 'This cluster asks for a user. The page keeps the login only until you close it.'}
       </p>
       {withToken ? (

@@ -1,20 +1,18 @@
-import { batch, type Signal, signal } from '@preact/signals';
-import { GrpcStatus } from '@quorate/api';
+import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import type { Timer } from '@quorate/base';
-import { isFailure } from '@quorate/doctor';
-import { GatewayError } from '../../gateway/errors.ts';
+import { isFailure, metricsOf } from '@quorate/doctor';
+import { isFailure as failsWith, noResponse } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
 import { type Examination, type ExamineOptions, examineCluster, loadOf, responds } from './examine-cluster.ts';
+import { advance, continues, type HistoryMark, markOf } from './history-mark.ts';
 import { LoadHistory } from './load-history.ts';
 import { MetricsHistory } from './metrics-history.ts';
-import { attempt, type Caller, notAsked, responseMs } from './read-endpoint.ts';
+import { attempt, type Caller, notAsked, readEndpoint, readLinearizably, responseMs } from './read-endpoint.ts';
 
 const intervalMs = 2_000;
 /** The page reports a silent server after `responseMs`, but still accepts its response for this time. */
 const patienceMs = 30_000;
-
-const noResponse = new GatewayError('no answer', GrpcStatus.Unavailable);
 
 /** Examines the cluster at an interval while the page is visible, so that every view knows about an outage. */
 export class ClusterMonitor {
@@ -24,18 +22,33 @@ export class ClusterMonitor {
   readonly error: Signal<unknown> = signal(undefined);
   /** Counts how often the server has lost or regained its quorum, or has come back. The views then read again. */
   readonly changes: Signal<number> = signal(0);
+  /** It changes with the users and roles. It comes from the metrics, which need no token. */
+  readonly authRevision: ReadonlySignal<number | undefined> = computed(() => {
+    const reading = this.examination.value?.source.reading;
+    return reading === undefined || isFailure(reading) ? undefined : metricsOf(reading)?.authRevision;
+  });
+  /** The user has asked to remove the only member that the page can call, and the cluster has not refused. */
+  readonly isRemovingOwnMember: Signal<boolean> = signal(false);
+  /** That member has stopped serving, which tells nothing about the other members. */
+  readonly hasLostOwnMember: ReadonlySignal<boolean> = computed(
+    () => this.isRemovingOwnMember.value && this.gateway.service.value !== 'full',
+  );
   readonly metrics = new MetricsHistory();
   readonly load = new LoadHistory();
   private readonly gateway: Gateway;
+  private readonly onOtherHistory: () => void;
+  private mark: HistoryMark | undefined;
   private round = new AbortController();
   private timer: Timer | undefined;
   /** The number of views that show the load or the state of all members. */
   private viewers = 0;
 
-  constructor(gateway: Gateway) {
+  constructor(gateway: Gateway, onOtherHistory: () => void) {
     this.gateway = gateway;
+    this.onOtherHistory = onOtherHistory;
   }
 
+  /** The monitor runs until the session of its gateway ends. */
   start(): void {
     let last = this.gateway.service.peek();
     this.gateway.service.subscribe((service) => {
@@ -45,7 +58,8 @@ export class ClusterMonitor {
       // A read has noticed the loss first.
       if (service === 'local' && this.examination.peek()?.source.read === 'served') this.refresh();
     });
-    document.addEventListener('visibilitychange', () => this.refresh());
+    document.addEventListener('visibilitychange', this.refresh, { signal: this.gateway.signal });
+    this.gateway.signal.addEventListener('abort', this.refresh);
     this.refresh();
   }
 
@@ -56,22 +70,15 @@ export class ClusterMonitor {
     return () => void this.viewers--;
   }
 
-  /** Drops what the last user was allowed to see. */
-  forget(): void {
-    this.examination.value = undefined;
-    this.load.clear();
-    this.refresh();
-  }
-
   /** Examines the cluster now. */
   readonly refresh = (): void => {
     this.round.abort();
     this.timer?.cancel();
-    if (document.hidden) return;
+    if (document.hidden || this.gateway.signal.aborted) return;
     this.round = new AbortController();
     const { signal } = this.round;
     this.examine(signal)
-      .catch((error: unknown) => signal.aborted || this.fail(error instanceof DOMException ? noResponse : error))
+      .catch((error: unknown) => signal.aborted || this.fail(error instanceof DOMException ? noResponse() : error))
       .then(() => {
         if (!signal.aborted) this.timer = pageClock.setTimer(intervalMs, this.refresh);
       });
@@ -91,12 +98,30 @@ export class ClusterMonitor {
     const list = isQuiet ? notAsked : await this.readMembers(caller);
     const historyAfterMs = this.viewers > 0 ? this.load.historyAfterMs : undefined;
     const examination = await examineCluster(caller, { list, previous, isQuiet, historyAfterMs });
-    if (!signal.aborted) batch(() => this.accept(examination));
+    const isOther = await this.isOtherHistory(caller, examination.source);
+    if (signal.aborted) return;
+    if (isOther) this.onOtherHistory();
+    else batch(() => this.accept(examination));
+  }
+
+  private async isOtherHistory(caller: Caller, { endpoint, reading }: Examination['source']): Promise<boolean> {
+    if (isFailure(reading)) return false;
+    if (this.mark === undefined || continues(this.mark, markOf(reading))) {
+      this.mark = advance(this.mark, markOf(reading));
+      return false;
+    }
+    if (!reading.hasLeader) return false;
+    // The member may only lag. After a linearizable read, it has all that the cluster had before.
+    const proof = await readLinearizably(caller, endpoint);
+    const { reading: later } = await readEndpoint(caller, endpoint);
+    if (isFailure(later)) return false;
+    const isCurrent = !isFailure(proof) || failsWith(proof.error, 'permission') || later.isLeader;
+    return isCurrent && !continues(this.mark, markOf(later));
   }
 
   /** @throws if the server does not respond */
   private async readMembers(caller: Caller): Promise<ExamineOptions['list']> {
-    const silence = pageClock.setTimer(responseMs, () => caller.signal.aborted || this.fail(noResponse));
+    const silence = pageClock.setTimer(responseMs, () => caller.signal.aborted || this.fail(noResponse()));
     const call = (signal: AbortSignal) => this.gateway.callOnce('cluster/member/list', {}, caller.token, { signal });
     const list = await attempt(caller, call, patienceMs);
     silence.cancel();

@@ -54,11 +54,6 @@ export class LoadHistory {
     this.byMember.value = byMember;
   }
 
-  clear(): void {
-    this.completeUntilMs = 0;
-    this.byMember.value = new Map();
-  }
-
   /** @param memberId in hexadecimal digits; undefined for the whole cluster */
   moments(memberId?: string): readonly Moment[] {
     const byTime = new Map<number, LoadPoint[]>();

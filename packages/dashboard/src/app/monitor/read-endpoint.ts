@@ -1,7 +1,7 @@
 import { type Failure, isFailure, type Reading, readingOf, type StatusFields } from '@quorate/doctor';
-import { isFailure as failsWith, GatewayError } from '../../gateway/errors.ts';
+import { isFailure as failsWith, GatewayError, isServerDown, lacksQuorum } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
-import type { StatusResponse } from '../../gateway/messages.ts';
+import type { RangeResponse, StatusResponse } from '../../gateway/messages.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
 
 /** An endpoint has this time for each response. */
@@ -48,7 +48,7 @@ export async function attempt<Result>(
     const outage = error instanceof GatewayError ? error.outage : undefined;
     // The findings name the address themselves, and end the sentence.
     const problem = outage?.problem.replace(/^\S+: |\.$/g, '') ?? (error as Error).message;
-    const isRejection = !failsWith(error, 'unreachable');
+    const isRejection = !isServerDown(error);
     return { problem, isTimeout: outage?.isTimeout === true, isRejection, error };
   } finally {
     timer.cancel();
@@ -77,14 +77,18 @@ function statusFieldsOf({ header = {}, downgradeInfo, ...status }: StatusRespons
   };
 }
 
-async function readLinearizably(caller: Caller, endpoint: number | undefined): Promise<EndpointState['read']> {
+export function readLinearizably(caller: Caller, endpoint: number | undefined): Promise<RangeResponse | CallFailure> {
   const request = { key: btoa('health'), count_only: true };
-  const result = await attempt(caller, (signal) =>
+  return attempt(caller, (signal) =>
     caller.gateway.callOnce('kv/range', request, caller.token, { endpoint, signal, requiresLeader: true }),
   );
+}
+
+async function testQuorum(caller: Caller, endpoint: number | undefined): Promise<EndpointState['read']> {
+  const result = await readLinearizably(caller, endpoint);
   if (!isFailure(result)) return 'served';
   // A member checks the permission only after a majority has confirmed the leader.
-  const isDenied = result.isRejection && !failsWith(result.error, 'noLeader') && !failsWith(result.error, 'learner');
+  const isDenied = result.isRejection && !lacksQuorum(result.error) && !failsWith(result.error, 'learner');
   return isDenied ? 'served' : result;
 }
 
@@ -97,7 +101,7 @@ export async function readEndpoint(caller: Caller, endpoint: number | undefined)
   const [status, page, read] = await Promise.all([
     attempt(caller, (signal) => gateway.callOnce('maintenance/status', {}, token, { endpoint, signal })),
     readMetrics(caller, endpoint),
-    readLinearizably(caller, endpoint),
+    testQuorum(caller, endpoint),
   ]);
   const metricsText = isFailure(page) ? undefined : page.text;
   // The metrics replace a status that the member rejects. They must not hide that it serves no clients.

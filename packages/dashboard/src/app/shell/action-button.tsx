@@ -1,4 +1,5 @@
 import type { ButtonHTMLAttributes } from 'preact';
+import { missingRight, type Need } from '../access/rights.ts';
 import { useDashboard } from './context.ts';
 
 /**
@@ -11,10 +12,14 @@ export function useObstacle(isLocal = false): string | undefined {
   return service === 'local' && !isLocal ? 'This is not possible without a quorum.' : undefined;
 }
 
-type ActionButtonProps = ButtonHTMLAttributes<HTMLButtonElement> & { readonly isLocal?: boolean };
+type ActionButtonProps = ButtonHTMLAttributes<HTMLButtonElement> & {
+  readonly isLocal?: boolean;
+  readonly needs: Need;
+};
 
-/** A button for an action of the cluster. It is disabled while an outage prevents the action. */
-export function ActionButton({ isLocal, disabled, ...props }: ActionButtonProps) {
-  const obstacle = useObstacle(isLocal);
+/** A button for an action of the cluster. It is disabled while an outage or the user's roles prevent the action. */
+export function ActionButton({ isLocal, needs, disabled, ...props }: ActionButtonProps) {
+  const missing = missingRight(useDashboard().rights.value, needs);
+  const obstacle = useObstacle(isLocal) ?? missing;
   return <button {...props} type="button" disabled={obstacle !== undefined || disabled === true} title={obstacle} />;
 }

@@ -1,23 +1,20 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Gateway } from '../../gateway/gateway.ts';
-import type { ClusterMonitor } from '../monitor/cluster-monitor.ts';
-import type { Drafts } from './drafts.ts';
-import type { Notices } from './notices.ts';
 import type { Router } from './router.ts';
 import type { Session } from './session.ts';
+import type { Sessions } from './sessions.ts';
 import type { ThemeChoice } from './theme.ts';
 
 /** The objects that live as long as the page. */
-export interface Dashboard {
-  readonly gateway: Gateway;
-  readonly session: Session;
+export interface Page {
+  readonly sessions: Sessions;
   readonly router: Router;
   readonly theme: ThemeChoice;
-  readonly notices: Notices;
-  readonly monitor: ClusterMonitor;
-  readonly drafts: Drafts;
 }
+
+/** The page, with the parts of the current session. */
+export type Dashboard = Page &
+  Pick<Session, 'gateway' | 'monitor' | 'live' | 'prompt' | 'notices' | 'drafts' | 'rights'>;
 
 export const DashboardContext = createContext<Dashboard | undefined>(undefined);
 

@@ -1,21 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import { isAbort } from '../../gateway/errors.ts';
-import { useObstacle } from './action-button.tsx';
-import { useDashboard } from './context.ts';
-import { TextField } from './fields.tsx';
-import { ErrorMessage } from './load.tsx';
-import { visibleParts } from './visible-text.ts';
-
-/** An action returns it if the dialog must ask again. */
-export const stayOpen = Symbol('stayOpen');
-
-/** Returns a signal that is aborted when the dialog closes, so that Cancel ends its work. */
-export function useCloseSignal(): AbortSignal {
-  const [controller] = useState(() => new AbortController());
-  useEffect(() => () => controller.abort(), [controller]);
-  return controller.signal;
-}
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 
 /** The view that opens a dialog passes these callbacks. */
 export interface DialogCallbacks {
@@ -25,16 +9,28 @@ export interface DialogCallbacks {
 
 interface DialogProps {
   readonly title: string;
-  readonly onClose: () => void;
+  /** The user has pressed Escape. The dialog stays open for as long as it is rendered. */
+  readonly onEscape: () => void;
   readonly children: ComponentChildren;
-  readonly wide?: boolean;
+  readonly wide?: boolean | undefined;
 }
 
-/** A modal dialog. Escape closes it, and the focus returns to where it was. */
-export function Dialog({ title, onClose, children, wide = false }: DialogProps) {
+/** The second click of a double click was meant for the button that got the first one. */
+function ignoreRepeatedClick(event: MouseEvent): void {
+  if (event.detail <= 1 || !(event.target instanceof HTMLButtonElement)) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+function ignoreRepeatedEnter(event: KeyboardEvent): void {
+  if (event.repeat && event.key === 'Enter' && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault();
+}
+
+/** A modal dialog. At its end, the focus returns to where it was. */
+export function Dialog({ title, onEscape, children, wide = false }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const titleId = useId();
-  useEffect(() => {
+  useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
     return () => dialog?.close();
@@ -44,102 +40,19 @@ export function Dialog({ title, onClose, children, wide = false }: DialogProps) 
       ref={element}
       class={wide ? 'wide' : ''}
       aria-labelledby={titleId}
+      onClickCapture={ignoreRepeatedClick}
+      onKeyDownCapture={ignoreRepeatedEnter}
       onCancel={(event) => {
+        // A file input has an event of the same name.
+        if (event.target !== event.currentTarget) return;
         event.preventDefault();
-        onClose();
+        onEscape();
       }}
+      // Browsers close a dialog at the second Escape, whatever the page says.
+      onClose={({ currentTarget }) => currentTarget.isConnected && currentTarget.showModal()}
     >
       <h2 id={titleId}>{title}</h2>
       {children}
     </dialog>
-  );
-}
-
-interface ActionDialogProps extends DialogProps {
-  /** The label of the button. */
-  readonly action: string;
-  readonly dangerous?: boolean;
-  /** The user must type this text before the action is possible, or `yes` if no keyboard has its characters. */
-  readonly confirmation?: string | undefined;
-  readonly disabled?: boolean;
-  /** A member can do the action without a quorum. */
-  readonly isLocal?: boolean;
-  readonly cancelLabel?: string;
-  /**
-   * Runs the action. The dialog closes after it, unless it returns `stayOpen` or throws an error, which the dialog
-   * shows.
-   */
-  readonly onAction: () => Promise<unknown>;
-  /** The page shows this notice when the action has succeeded. */
-  readonly notice?: string;
-  /** Runs when the action has succeeded. */
-  readonly onDone?: () => void;
-}
-
-const canBeTyped = (text: string): boolean => visibleParts(text, true).every(({ meaning }) => meaning === undefined);
-
-/** A dialog that says what an action does, asks for its inputs, and runs it. */
-export function ActionDialog(props: ActionDialogProps) {
-  const { action, dangerous = false, cancelLabel = 'Cancel', onAction, onClose, children } = props;
-  const confirmation = props.confirmation && !canBeTyped(props.confirmation) ? 'yes' : props.confirmation;
-  const [typed, setTyped] = useState('');
-  const [busy, setBusy] = useState(false);
-  const [error, setError] = useState<unknown>();
-  const obstacle = useObstacle(props.isLocal);
-  const { notices } = useDashboard();
-  const submit = async (event: Event) => {
-    event.preventDefault();
-    setBusy(true);
-    setError(undefined);
-    try {
-      if ((await onAction()) !== stayOpen) {
-        if (props.notice !== undefined) notices.show(props.notice);
-        props.onDone?.();
-        onClose();
-        return;
-      }
-    } catch (problem) {
-      if (!isAbort(problem)) setError(problem);
-    }
-    setBusy(false);
-  };
-  return (
-    <Dialog title={props.title} onClose={onClose} wide={props.wide ?? false}>
-      <form onSubmit={submit}>
-        {children}
-        {confirmation !== undefined && (
-          <TextField
-            label={
-              <>
-                Type <strong class="name">{confirmation}</strong> to confirm
-              </>
-            }
-            value={typed}
-            onInput={setTyped}
-            autocomplete="off"
-          />
-        )}
-        {error !== undefined && <ErrorMessage error={error} />}
-        {obstacle !== undefined && (
-          <p class="message warning" role="status">
-            {obstacle} The dialog keeps your input.
-          </p>
-        )}
-        <div class="actions">
-          <button type="button" onClick={onClose}>
-            {cancelLabel}
-          </button>
-          <button
-            type="submit"
-            class={dangerous ? 'danger' : 'primary'}
-            disabled={
-              busy || obstacle !== undefined || props.disabled || (confirmation !== undefined && typed !== confirmation)
-            }
-          >
-            {busy ? 'Please wait…' : action}
-          </button>
-        </div>
-      </form>
-    </Dialog>
   );
 }

@@ -1,7 +1,7 @@
 import { repeat } from '@quorate/base';
 import type { ComponentChildren } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
-import { explain, isAbort, isFailure } from '../../gateway/errors.ts';
+import { explain, isAbort, isFailure, isTransient } from '../../gateway/errors.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
 import { useDashboard } from './context.ts';
 
@@ -48,7 +48,11 @@ export function useLoad<Value>(
       (error: unknown) => {
         if (controller.signal.aborted || isAbort(error)) return;
         isLoading.current = false;
-        setState((last) => (last.status === 'ready' ? { ...last, problem: error } : { status: 'failed', error }));
+        // A user who has lost the permission no longer sees the value.
+        const keepsValue = !isFailure(error, 'permission');
+        setState((last) =>
+          last.status === 'ready' && keepsValue ? { ...last, problem: error } : { status: 'failed', error },
+        );
       },
     );
     return () => controller.abort();
@@ -88,7 +92,7 @@ export function Loaded<Value>({
 }) {
   const isOutage = useDashboard().gateway.service.value !== 'full';
   // The banner explains an outage, and the value is loaded again when it ends.
-  const isExplained = (error: unknown) => isOutage && (isFailure(error, 'noLeader') || isFailure(error, 'unreachable'));
+  const isExplained = (error: unknown) => isOutage && isTransient(error);
   switch (state.status) {
     case 'loading':
       return <p class="message quiet">Loading…</p>;

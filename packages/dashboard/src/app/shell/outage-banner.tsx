@@ -19,12 +19,12 @@ const absenceCodes: readonly Finding['code'][] = [
 const findingsShownMax = 2;
 
 /** Links to the pages of the members that may still have a quorum. */
-function OtherMembers({ examination }: { readonly examination: Examination | undefined }) {
+function OtherMembers({ examination, text }: { readonly examination: Examination | undefined; readonly text: string }) {
   const others = examination?.view.voters.filter(({ id }) => endpointOf(examination, id) === undefined) ?? [];
   if (others.length === 0) return null;
   return (
     <p class="other-members">
-      If only this member is cut off, the dashboard of another member works:
+      {text}
       {others.map((member) => (
         <DashboardLink key={member.id} member={member}>
           {member.name} ({member.clientUrls[0]})
@@ -53,6 +53,15 @@ export function OutageBanner() {
   const { gateway, monitor, router } = useDashboard();
   const service = gateway.service.value;
   const examination = monitor.examination.value;
+  if (monitor.hasLostOwnMember.value)
+    return (
+      <aside class="outage" aria-label="Outage">
+        <p role="alert">
+          <strong>You have removed the only member that this page can call.</strong> The page gets no more data.
+        </p>
+        <OtherMembers examination={examination} text="Open the dashboard of another member:" />
+      </aside>
+    );
   // The view of the cluster has all findings itself.
   const current = service === 'none' || router.route.value.view === 'cluster' ? [] : (examination?.findings ?? []);
   const findings = current.filter(({ severity, code }) => severity === 'critical' || absenceCodes.includes(code));
@@ -75,7 +84,12 @@ export function OutageBanner() {
           </p>
         ))}
       </div>
-      {service !== 'full' && gateway.endpoints.length === 0 && <OtherMembers examination={examination} />}
+      {service !== 'full' && gateway.endpoints.length === 0 && (
+        <OtherMembers
+          examination={examination}
+          text="If only this member is cut off, the dashboard of another member works:"
+        />
+      )}
     </aside>
   );
 }

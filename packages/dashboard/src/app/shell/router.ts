@@ -56,6 +56,13 @@ export class Router {
     this.window.location.hash = formatRoute(view, parameters);
   }
 
+  /** Removes all parameters at once, without a new entry in the browser's history. */
+  clear(): void {
+    const { view } = this.route.peek();
+    this.window.history.replaceState(null, '', formatRoute(view));
+    this.route.value = { view, parameters: {} };
+  }
+
   /** Changes some parameters of the current view; undefined removes one. */
   change(parameters: Readonly<Record<string, ByteString | undefined>>): void {
     const { view, parameters: current } = this.route.value;

@@ -1,69 +1,45 @@
 import { type Signal, signal } from '@preact/signals';
-import { Deferred } from '@quorate/base';
-import { toText } from '../../gateway/bytes.ts';
-import { GatewayError } from '../../gateway/errors.ts';
-import type { Gateway } from '../../gateway/gateway.ts';
+import { Gateway, type GatewayDeps } from '../../gateway/gateway.ts';
+import { type Rights, unrestricted } from '../access/rights.ts';
+import { KeptChanges } from '../live/kept-changes.ts';
+import type { Credentials } from '../login/credentials.ts';
+import { LoginPrompt } from '../login/login-prompt.ts';
+import { ClusterMonitor } from '../monitor/cluster-monitor.ts';
+import type { Drafts } from './drafts.ts';
+import { Notices } from './notices.ts';
 
-/** Why the page asks for a login. */
-export type LoginReason = 'required' | 'expired';
+export type Connection = Pick<GatewayDeps, 'fetch' | 'baseUrl' | 'linkSecret'>;
 
-/** Returns the user that a JWT names. The result is empty for other tokens. */
-function userOfToken(token: string): string {
-  try {
-    const claims = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-    const { username } = JSON.parse(toText(claims) ?? '') as { readonly username?: unknown };
-    return typeof username === 'string' ? username : '';
-  } catch {
-    return '';
-  }
-}
-
-/** The login of the user. Calls that need one wait here, so that no input is lost. */
+/**
+ * Holds all that one user has read or typed on one history of the cluster. The views hold the rest, and the page
+ * creates them anew for each session. So no state of the cluster or the user may live anywhere else.
+ */
 export class Session {
-  /** The name of the user; empty without a login. */
-  readonly user: Signal<string> = signal('');
-  /** Counts the sign-outs. What was shown before one must disappear. */
-  readonly signOuts: Signal<number> = signal(0);
-  readonly asksFor: Signal<LoginReason | undefined> = signal(undefined);
-  private request: Deferred | undefined;
+  readonly gateway: Gateway;
+  readonly monitor: ClusterMonitor;
+  readonly live: KeptChanges;
+  readonly prompt = new LoginPrompt();
+  readonly notices = new Notices();
+  readonly drafts: Drafts = new Map();
+  readonly rights: Signal<Rights> = signal(unrestricted);
+  private readonly lifetime = new AbortController();
 
-  /** Shows the login and resolves after it. */
-  readonly login = (): Promise<void> => {
-    if (this.request === undefined) {
-      this.request = new Deferred();
-      this.asksFor.value = this.user.value === '' ? 'required' : 'expired';
-    }
-    return this.request.promise;
-  };
-
-  async authenticate(gateway: Gateway, name: string, password: string): Promise<void> {
-    const { token = '' } = await gateway.callOnce('auth/authenticate', { name, password }, '');
-    this.useToken(gateway, token, name);
+  constructor(connection: Connection, { token, user }: Credentials, onOtherHistory: () => void) {
+    this.gateway = new Gateway({ ...connection, login: this.prompt.ask, signal: this.lifetime.signal });
+    this.gateway.token = token;
+    this.gateway.tokenUser = user;
+    this.live = new KeptChanges(this.gateway);
+    this.monitor = new ClusterMonitor(this.gateway, onOtherHistory);
+    this.monitor.start();
   }
 
-  /** Uses a token that the user has got elsewhere, for example a JWT. */
-  useToken(gateway: Gateway, token: string, name: string = userOfToken(token)): void {
-    gateway.token = token;
-    gateway.tokenUser = name;
-    this.user.value = name || 'token';
-    this.finish(({ resolve }) => resolve());
+  get credentials(): Credentials {
+    return { token: this.gateway.token, user: this.gateway.tokenUser };
   }
 
-  decline(): void {
-    this.finish(({ reject }) => reject(new GatewayError('not signed in', 16, 'login')));
-  }
-
-  signOut(gateway: Gateway): void {
-    gateway.token = '';
-    gateway.tokenUser = '';
-    this.user.value = '';
-    this.signOuts.value++;
-  }
-
-  private finish(settle: (request: Deferred) => void): void {
-    const { request } = this;
-    this.request = undefined;
-    this.asksFor.value = undefined;
-    if (request !== undefined) settle(request);
+  /** Ends all calls and streams. A write that waits for a login is never sent. */
+  end(): void {
+    this.lifetime.abort();
+    this.prompt.decline();
   }
 }

@@ -77,10 +77,11 @@ dashboardSuite('editing', {
       await page.getByText('This key does not exist.').waitFor();
       await put(endpoint, '/followed', 'first');
       await click(page, 'Delete…');
+      await page.getByRole('button', { name: 'Delete', exact: true }).waitFor();
       await put(endpoint, '/followed', 'second');
       await page.getByText('second').waitFor();
       await click(page, 'Delete');
-      await page.getByText('It was not deleted').waitFor();
+      await page.getByText('This key has changed meanwhile.').waitFor();
       await click(page, 'Cancel');
       await click(page, 'Edit');
       await field(page).fill('mine');
@@ -88,7 +89,7 @@ dashboardSuite('editing', {
       await page.getByText('The key has changed since you began').waitFor();
       await remove(endpoint, '/followed');
       await page.getByText('The key was deleted since you began').waitFor();
-      for (const name of ['Review the change', 'Save', 'Create again']) await click(page, name);
+      for (const name of ['Review the change', 'Create again']) await click(page, name);
       await page.getByText(/^Saved in revision/).waitFor();
       assert.deepEqual(await stored(endpoint, '/followed'), ['mine', '0']);
     });
@@ -121,10 +122,11 @@ dashboardSuite('editing', {
       const all = await Promise.all(['/source', '/taken', '/Copy', '/Rename'].map((key) => stored(endpoint, key)));
       assert.deepEqual(all, [['\0\xff', lease], ['theirs', '0'], [], ['\0\xff', lease]]);
       await click(page, 'Rename…');
+      await page.getByText('The new key gets the same lease').waitFor();
       await put(endpoint, '/Rename', 'newer');
       await page.getByLabel('New key').fill('/late');
       await click(page, 'Rename');
-      await page.getByText('Somebody else has changed this key').waitFor();
+      await page.getByText('This key has changed meanwhile.').waitFor();
     });
 
     testPage(

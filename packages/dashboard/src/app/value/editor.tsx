@@ -41,9 +41,14 @@ export function Editor({ base, current, onDone }: EditorProps) {
       setProblem(explain(error));
     }
   };
-  const finish = (isSaved: boolean) => {
+  const discard = () => {
     drafts.delete(key);
-    onDone(isSaved);
+    onDone(false);
+  };
+  const finishSave = () => {
+    // The user may have left during a slow save, and typed more after coming back.
+    if (drafts.get(key)?.text === text) drafts.delete(key);
+    onDone(true);
   };
   return (
     <div class="editor">
@@ -67,7 +72,7 @@ export function Editor({ base, current, onDone }: EditorProps) {
         </p>
       )}
       <div class="actions">
-        <button type="button" onClick={() => finish(false)}>
+        <button type="button" onClick={discard}>
           Discard
         </button>
         <button type="button" class="primary" onClick={review} disabled={text === original}>
@@ -78,9 +83,8 @@ export function Editor({ base, current, onDone }: EditorProps) {
         <ReviewDialog
           purpose="edit"
           change={{ ...base, value: reviewed }}
-          original={current}
           baseRevision={modRevision}
-          onSaved={() => finish(true)}
+          onDone={finishSave}
           onClose={() => setReviewed(undefined)}
         >
           {isText && <SyntaxWarning text={text} language={language} />}

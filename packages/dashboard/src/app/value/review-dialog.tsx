@@ -1,10 +1,14 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
-import { type KeyValue, saveKey } from '../../gateway/keys.ts';
+import { saveKey } from '../../gateway/key-writes.ts';
+import type { KeyValue } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, stayOpen } from '../shell/dialog.tsx';
+import type { DialogCallbacks } from '../shell/dialog.tsx';
 import { KeyName } from '../shell/text.tsx';
+import type { Question } from '../write/question.ts';
+import { WriteDialog } from '../write/write-dialog.tsx';
+import { conflict } from '../write/write-flow.ts';
 import { DifferenceView } from './difference-view.tsx';
+import { keySubject } from './key-subject.ts';
 import { LeaseInfo } from './lease-info.tsx';
 
 const labels = {
@@ -12,94 +16,69 @@ const labels = {
   restore: { title: 'Restore this version', action: 'Restore', cancel: 'Cancel' },
 } as const;
 
-interface ReviewDialogProps {
+interface ReviewDialogProps extends DialogCallbacks {
   readonly purpose: keyof typeof labels;
   /** The new value, with the lease of the version that it comes from. */
   readonly change: Pick<KeyValue, 'key' | 'value' | 'lease'>;
-  /** Undefined if the key does not exist. */
-  readonly original: KeyValue | undefined;
+  /** The revision of the value that the user has edited. */
+  readonly baseRevision?: number;
   /** Warnings about the new value. */
   readonly children?: ComponentChildren;
-  /** The revision that the user's change is based on. */
-  readonly baseRevision: number;
-  readonly onSaved: () => void;
-  readonly onClose: () => void;
 }
 
-/** What another client has done to the key since the user began to edit. */
-interface Conflict {
-  readonly current: KeyValue | undefined;
-}
-
-function ConflictMessage({ current }: Conflict) {
-  return (
-    <div class="message warning" role="alert">
-      {current === undefined ? (
-        <p>Somebody has deleted this key meanwhile. Nothing was saved. You can create it again with your value.</p>
-      ) : (
-        <p>
-          Somebody else has changed this key meanwhile, in revision {current.modRevision}. Nothing was saved. Below is
-          what your value would change now.
-        </p>
-      )}
-    </div>
-  );
-}
-
-/** Shows what a save will change, and saves only if nobody else has changed the key. */
-export function ReviewDialog({
-  purpose,
-  change,
-  original,
-  baseRevision,
-  children,
-  onSaved,
-  onClose,
-}: ReviewDialogProps) {
-  const { key, value } = change;
-  const { gateway, notices } = useDashboard();
-  const [conflict, setConflict] = useState<Conflict>();
-  const current = conflict === undefined ? original : conflict.current;
-  const lease = current?.lease ?? '0';
-  const save = async () => {
-    const revision = conflict === undefined ? baseRevision : (conflict.current?.modRevision ?? 0);
-    const result = await saveKey(gateway, key, value, { baseRevision: revision });
-    if (!result.saved) {
-      setConflict({ current: result.current });
-      return stayOpen;
-    }
-    notices.show(`Saved in revision ${result.revision}`);
-    onSaved();
-    return undefined;
+function conflictOf(current: KeyValue | undefined): Pick<Question, 'action' | 'conflictText' | 'isDangerous'> {
+  return {
+    isDangerous: true,
+    action: current === undefined ? 'Create again' : 'Save over it',
+    conflictText:
+      current === undefined
+        ? 'This key has been deleted meanwhile. You can create it again with your value.'
+        : `This key has changed meanwhile, in revision ${current.modRevision}. Below is what your value would change now.`,
   };
-  const action =
-    conflict === undefined ? labels[purpose].action : conflict.current === undefined ? 'Create again' : 'Save over it';
+}
+
+/** Shows what a save will change, and saves only over the value that it shows. */
+export function ReviewDialog({ purpose, change, baseRevision, children, ...callbacks }: ReviewDialogProps) {
+  const { key, value } = change;
+  const { gateway } = useDashboard();
+  const subject = keySubject(gateway, key);
+  const { title, action, cancel } = labels[purpose];
+  const ask = (current: KeyValue | undefined, hasChanged: boolean): Question => {
+    const { modRevision = 0, lease = '0' } = current ?? {};
+    return {
+      ...(hasChanged || modRevision !== (baseRevision ?? modRevision) ? conflictOf(current) : { action }),
+      content: (
+        <>
+          {lease !== '0' && (
+            <p>
+              The key keeps its lease <LeaseInfo id={lease} />.
+            </p>
+          )}
+          {lease === '0' && change.lease !== '0' && (
+            <p class="message warning">
+              This version had a lease, but the key has none now. The saved key will not expire.
+            </p>
+          )}
+          {children}
+          <DifferenceView before={current?.value ?? ''} after={value} />
+        </>
+      ),
+      async write(signal) {
+        const revision = await saveKey(gateway, { key, value, baseRevision: modRevision }, signal);
+        return revision === undefined ? conflict : `Saved in revision ${revision}`;
+      },
+      async isApplied(signal) {
+        const stored = await subject.read(signal);
+        return stored?.value === value && stored.modRevision > modRevision;
+      },
+      notice: 'The key has your value',
+    };
+  };
   return (
-    <ActionDialog
-      title={labels[purpose].title}
-      action={action}
-      dangerous={conflict !== undefined}
-      cancelLabel={labels[purpose].cancel}
-      wide
-      onAction={save}
-      onClose={onClose}
-    >
+    <WriteDialog title={title} cancelLabel={cancel} wide subject={subject} ask={ask} {...callbacks}>
       <p>
         <KeyName value={key} />
       </p>
-      {conflict !== undefined && <ConflictMessage current={conflict.current} />}
-      {lease !== '0' && (
-        <p>
-          The key keeps its lease <LeaseInfo id={lease} />.
-        </p>
-      )}
-      {lease === '0' && change.lease !== '0' && (
-        <p class="message warning">
-          This version had a lease, but the key has none now. The saved key will not expire.
-        </p>
-      )}
-      {children}
-      <DifferenceView before={current?.value ?? ''} after={value} />
-    </ActionDialog>
+    </WriteDialog>
   );
 }
