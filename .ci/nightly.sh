@@ -2,9 +2,9 @@
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
 nightly_parts='longest_tests random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations
-  platforms interfaces clients clusters agreement_old agreement_new disks power_cuts mistakes autopilot backup
-  autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production
-  production_soak api_server chart chart_changes kubeadm'
+  platforms interfaces clients dashboard firefox clusters agreement_old agreement_new disks power_cuts mistakes
+  autopilot backup autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy
+  production production_soak api_server chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -72,7 +72,16 @@ stage_clients() {
   # Python, Rust, Java and Maven must be on the PATH, in the versions that conformance/README.md names.
   need_debian protoc:protobuf-compiler cc:gcc
   need_etcd
-  online suite etcd3,clients,lock-waiters,client,dashboard
+  online suite etcd3,clients,lock-waiters,client
+}
+
+stage_dashboard() { with_etcd dashboard --filter chromium; }
+
+stage_firefox() {
+  need_debian firefox-esr
+  with_etcd dashboard --filter firefox
+  TEST_BROWSER=firefox node scripts/test.mjs packages/playground/src/page.nightly.test.ts \
+    packages/playground/src/testing/installed.ts
 }
 
 # These two parts divide the versions of the suite agreement.

@@ -38,6 +38,8 @@ jobs:
           - platforms
           - interfaces
           - clients
+          - dashboard
+          - firefox
           - clusters
           - agreement_old
           - agreement_new

@@ -21,6 +21,11 @@ export function findChromium(): string | undefined {
   return chromiumNames.map(onPath).find((path) => path !== undefined);
 }
 
+/** Returns the path of a Firefox on PATH, or undefined. */
+export function findFirefox(): string | undefined {
+  return firefoxNames.map(onPath).find((path) => path !== undefined);
+}
+
 export function launchChromium(executablePath: string, flags: readonly string[] = []): Promise<Browser> {
   return chromium.launch({ executablePath, args: [...quietFlags, ...flags] });
 }
@@ -37,7 +42,7 @@ export function findBrowser(): ((options?: LaunchOptions) => Promise<Browser>) |
     return path === undefined ? undefined : () => launchChromium(path);
   }
   if (name !== 'firefox') throw new Error(`TEST_BROWSER must be chromium or firefox, not ${name}`);
-  const path = firefoxNames.map(onPath).find((found) => found !== undefined);
+  const path = findFirefox();
   if (path === undefined)
     throw new Error(`TEST_BROWSER is firefox, but PATH has neither ${firefoxNames.join(' nor ')}`);
   return (options) => launchFirefox(path, options);

@@ -1,7 +1,7 @@
-// Playwright drives an unchanged Firefox through WebDriver BiDi. It stays at version 1.64, because later versions send
-// `emulation.setMediaFeaturesOverride`, which Firefox ESR 153 does not have.
+// Playwright drives an unchanged Firefox through WebDriver BiDi. This file fills the gaps between the two.
 import type { EventEmitter } from 'node:events';
 import { createReadStream, mkdtempSync, readdirSync, renameSync, statSync, watch } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { removeScratchDir, scratchDir } from '@quorate/harness';
 import { type Browser, type Download, firefox } from 'playwright-core';
@@ -19,6 +19,7 @@ const quietPreferences = {
 const quietVariables = { MOZ_REMOTE_SETTINGS_DEVTOOLS: '1' };
 
 export async function launchFirefox(executablePath: string, { allowsMotion }: LaunchOptions = {}): Promise<Browser> {
+  skipMediaOverride();
   const downloadsPath = scratchDir('downloads');
   const browser = await firefox.launch({
     executablePath,
@@ -37,6 +38,30 @@ export async function launchFirefox(executablePath: string, { allowsMotion }: La
     removeScratchDir(downloadsPath);
   });
   return browser;
+}
+
+/** Playwright's connection to Firefox. The package exports the class, but has no types for it. */
+interface Transport {
+  send(this: Transport, command: { readonly id: number; readonly method: string }): void;
+  onmessage?(response: { readonly type: 'success'; readonly id: number; readonly result: object }): void;
+}
+
+const patchedTransports = new WeakSet<Transport>();
+
+/**
+ * Playwright sets the colour scheme of each new context with a command that Firefox ESR 153 does not have, and no
+ * option prevents this. The transport therefore answers the command itself, and Firefox keeps its light scheme.
+ */
+function skipMediaOverride(): void {
+  const { server } = createRequire(import.meta.url)('playwright-core/lib/coreBundle');
+  const transport: Transport = server.WebSocketTransport.prototype;
+  if (patchedTransports.has(transport)) return;
+  patchedTransports.add(transport);
+  const { send } = transport;
+  transport.send = function (command) {
+    if (command.method !== 'emulation.setMediaFeaturesOverride') send.call(this, command);
+    else setImmediate(() => this.onmessage?.({ type: 'success', id: command.id, result: {} }));
+  };
 }
 
 /**
