@@ -1,3 +1,4 @@
 export { findBrowser } from './browser.ts';
-export { assertAccessible, assertFits, errorsOf } from './page-checks.ts';
+export { assertContrast } from './contrast.ts';
+export { assertAccessible, assertCoversNothing, assertFits, errorsOf } from './page-checks.ts';
 export { quorate } from './processes.ts';

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Page } from 'playwright-core';
+import { assertContrast } from './contrast.ts';
 
 /** Collects what goes wrong in a page: exceptions, and what the content security policy has refused. */
 export function errorsOf(page: Page): readonly string[] {
@@ -18,7 +19,7 @@ export function errorsOf(page: Page): readonly string[] {
 
 const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-/** Checks the page as it is now with axe. */
+/** Checks the page as it is now with axe, and the contrast of its controls in their other states. */
 export async function assertAccessible(page: Page): Promise<void> {
   await page.evaluate(axeSource);
   const violations = await page.evaluate(async () => {
@@ -27,6 +28,7 @@ export async function assertAccessible(page: Page): Promise<void> {
     return results.violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' | ')}`);
   });
   assert.deepEqual(violations, []);
+  await assertContrast(page);
 }
 
 /** Checks that nobody has to scroll the page sideways. */
@@ -37,4 +39,23 @@ export async function assertFits(page: Page): Promise<void> {
     return [Math.max(scrollWidth, main?.scrollWidth ?? 0), clientWidth] as const;
   });
   assert.ok(needed <= available, `the content is ${needed} pixels wide, the window ${available}`);
+}
+
+/** Checks that an element is in the window, takes its own taps, and has no control below it. */
+export async function assertCoversNothing(page: Page, selector: string): Promise<void> {
+  const problems = await page.locator(selector).evaluate((element) => {
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    const found = new Set<string>();
+    for (let x = left + 4; x < right - 4; x += 8) {
+      for (let y = top + 4; y < bottom - 4; y += 8) {
+        const stack = document.elementsFromPoint(x, y);
+        if (!element.contains(stack[0] ?? null)) found.add('a tap does not reach the element');
+        // The user can scroll each control of `main` to any place in it.
+        for (const other of stack.filter((one) => one.matches('main, a, button, input, select')))
+          if (!element.contains(other)) found.add(`it covers ${other.localName} ${other.textContent.slice(0, 20)}`);
+      }
+    }
+    return [...found];
+  });
+  assert.deepEqual(problems, []);
 }

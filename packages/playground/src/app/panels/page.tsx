@@ -117,7 +117,6 @@ function Content() {
       <div class="head">
         <Guide />
         {showsAll && <Transport />}
-        <Status />
       </div>
       <div class="body">
         <div class="column">
@@ -147,6 +146,7 @@ export function Page({ theme }: { readonly theme: ThemeChoice }) {
     <>
       <Header theme={theme} />
       <Content />
+      <Status />
     </>
   );
 }
