@@ -19,8 +19,19 @@ export function errorsOf(page: Page): readonly string[] {
 
 const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
+/**
+ * Firefox ESR 153 can crash when axe reads properties such as `ariaLabelledByElements` in a page that Playwright has
+ * searched by label. Without the properties, axe reads the attributes, and the pages set only these.
+ */
+function hideAriaReflectionInFirefox(): void {
+  if (!navigator.userAgent.includes('Firefox')) return;
+  for (const name of Object.keys(Element.prototype))
+    if (/^aria.*Elements?$/.test(name)) Reflect.deleteProperty(Element.prototype, name);
+}
+
 /** Checks the page as it is now with axe, and the contrast of its controls in their other states. */
 export async function assertAccessible(page: Page): Promise<void> {
+  await page.evaluate(hideAriaReflectionInFirefox);
   await page.evaluate(axeSource);
   const violations = await page.evaluate(async () => {
     const { axe } = window as unknown as { readonly axe: typeof import('axe-core') };
