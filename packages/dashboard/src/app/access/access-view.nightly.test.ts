@@ -29,7 +29,7 @@ dashboardSuite('leases, access and the layout', {
       await open('leases');
       const lock = page.getByRole('row', { name: /\/locks\/backup / });
       await lock.first().waitFor();
-      assert.match((await lock.first().textContent()) ?? '', /1$/);
+      assert.equal(await lock.locator('[data-label="Waiting"] li').count(), 1);
       await page.getByRole('row', { name: /scheduler-2 \(10\.0\.0\.2\)/ }).waitFor();
       await assertAccessible(page);
       await page

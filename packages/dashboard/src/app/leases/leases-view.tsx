@@ -1,117 +1,151 @@
-import { useState } from 'preact/hooks';
-import { preview } from '../../gateway/bytes.ts';
-import { ActionButton } from '../shell/action-button.tsx';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { type ByteString, displayName, fromEditedName, preview } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
-import { formatCount, formatId, formatNumber, formatSeconds } from '../shell/format.ts';
-import { Loaded, useLoad } from '../shell/load.tsx';
-import { formatRoute } from '../shell/router.ts';
-import { type Column, Table } from '../shell/table.tsx';
-import { KeyName, Line } from '../shell/text.tsx';
-import { type Contest, type LeaseState, type LeasesState, leasesReadMax, readLeases } from './lease-state.ts';
+import { TextField } from '../shell/fields.tsx';
+import { formatCount, formatNumber, formatSeconds } from '../shell/format.ts';
+import { Loaded } from '../shell/load.tsx';
+import { Line } from '../shell/text.tsx';
+import { ContestTable } from './contest-table.tsx';
+import { findMatches, hasAllKeys, type LeaseIndex, type LeaseKeys, readIndex, searchPrefix } from './lease-index.ts';
+import { LeaseTable } from './lease-table.tsx';
+import { refreshMsMin, usePacedLoad } from './paced-load.ts';
 import { RevokeDialog } from './revoke-dialog.tsx';
 
-const refreshMs = 10_000;
-const keysShown = 5;
-
-const timeText = (seconds: number | undefined): string => (seconds === undefined ? 'unknown' : formatSeconds(seconds));
-
-function Contests({ contests }: { readonly contests: readonly Contest[] }) {
-  if (contests.length === 0) return <p class="message quiet">Nobody holds a lock or takes part in an election.</p>;
-  const columns: Column<Contest>[] = [
-    {
-      title: 'Name',
-      kind: 'header',
-      cell: ({ name, holder }) => (
-        <a href={formatRoute('keys', { prefix: `${name}/`, key: holder.key })}>
-          <KeyName value={name} />
-        </a>
-      ),
-    },
-    { title: 'Held by lease', class: 'mono', cell: ({ holder }) => formatId(holder.lease) },
-    { title: 'Value', cell: ({ holder }) => (holder.value === '' ? '–' : <Line text={preview(holder.value, 100)} />) },
-    { title: 'Since revision', cell: ({ holder }) => formatNumber(holder.createRevision) },
-    { title: 'Waiting', cell: ({ waiting, isTruncated }) => `${isTruncated ? 'at least ' : ''}${waiting.length}` },
-  ];
-  return <Table columns={columns} rows={contests} keyOf={({ name }) => name} />;
-}
-
-function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onRevoke: (lease: LeaseState) => void }) {
-  if (state.leases.length === 0)
-    return (
-      <p class="message quiet">
-        {state.isRestricted
-          ? 'You may read none.'
-          : state.isLocal
-            ? 'No key has a lease.'
-            : 'The cluster has no leases.'}
-      </p>
-    );
-  const keyList = (lease: LeaseState) => (
-    <ul>
-      {lease.keys.slice(0, keysShown).map((key) => (
-        <li key={key}>
-          <a href={formatRoute('keys', { key })}>
-            <KeyName value={key} />
-          </a>
-        </li>
-      ))}
-      {lease.keys.length === 0 && <li class="quiet">none</li>}
-      {lease.keys.length > keysShown && (
-        <li class="quiet">and {formatCount(lease.keys.length - keysShown, 'other key')}</li>
-      )}
-    </ul>
-  );
-  const revokeButton = (lease: LeaseState) => (
-    <ActionButton needs="anyWrite" aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
-      Revoke…
-    </ActionButton>
-  );
-  const columns: Column<LeaseState>[] = [
-    { title: 'Lease', kind: 'header', class: 'mono', cell: ({ id }) => formatId(id) },
-    { title: 'Expires in', cell: (lease) => timeText(lease.remainingSeconds) },
-    { title: 'Granted', cell: (lease) => timeText(lease.grantedSeconds) },
-    { title: 'Keys', cell: keyList },
-    { title: 'Actions', kind: 'actions', cell: revokeButton },
-  ];
-  return <Table columns={columns} rows={state.leases} keyOf={({ id }) => id} />;
-}
-
-/** Shows the locks and elections with their holders, and all leases. */
-export function LeasesView() {
-  const { gateway } = useDashboard();
-  const loading = useLoad((signal) => readLeases(gateway, signal), [], refreshMs);
-  const [revoked, setRevoked] = useState<LeaseState>();
+function SearchForm({ text, onRefresh }: { readonly text: ByteString; readonly onRefresh: () => void }) {
+  const { router } = useDashboard();
+  const [typed, setTyped] = useState(displayName(text));
+  useEffect(() => setTyped(displayName(text)), [text]);
+  const onInput = (value: string) => {
+    setTyped(value);
+    if (value === '') router.change({ find: undefined });
+  };
   return (
-    <div class="page">
-      <h1>Leases</h1>
-      <Loaded loading={loading}>
-        {(state) => (
-          <>
-            {(state.isRestricted || state.isLocal) && (
-              <p class="message warning">
-                {state.isLocal
-                  ? 'Without a quorum, you see only the leases that have keys.'
-                  : 'You see only the leases whose keys your roles allow you to read.'}
-                {state.keysSearched !== undefined &&
-                  ` The page has searched the first ${formatCount(state.keysSearched, 'key')} for them.`}
-              </p>
-            )}
-            <section aria-labelledby="contests-title">
-              <h2 id="contests-title">Locks and elections</h2>
-              {state.total > leasesReadMax && (
-                <p class="quiet">These belong to the first {leasesReadMax} leases. Others may exist.</p>
-              )}
-              <Contests contests={state.contests} />
-            </section>
-            <section aria-labelledby="leases-title">
-              <h2 id="leases-title">{formatCount(state.total, 'lease')}</h2>
-              {state.total > leasesReadMax && <p class="quiet">These are the first {leasesReadMax}.</p>}
-              <Leases state={state} onRevoke={setRevoked} />
-            </section>
-          </>
+    <form
+      class="toolbar lease-search"
+      onSubmit={(event) => {
+        event.preventDefault();
+        router.change({ find: fromEditedName(typed, text) });
+      }}
+    >
+      <TextField label="Lease id or key" class="grow" code type="search" value={typed} onInput={onInput} />
+      <button type="submit">Search</button>
+      <button type="button" aria-label="Refresh" title="Refresh" onClick={onRefresh}>
+        ↻
+      </button>
+    </form>
+  );
+}
+
+/** Tells which keys a search has left out. */
+function CoverageNote({ coverage, purpose }: Pick<LeaseKeys, 'coverage'> & { readonly purpose: string }) {
+  if (coverage.kind === 'complete') return null;
+  return (
+    <p class="message warning">
+      {coverage.kind === 'partial' ? (
+        <>
+          The page has searched {formatNumber(coverage.searched)} of {formatCount(coverage.total, 'key')} {purpose}, up
+          to <Line text={preview(coverage.lastKey, 100)} />. To find others, search for the beginning of their keys.
+        </>
+      ) : (
+        'The page cannot search these keys. Search for a prefix that you may read.'
+      )}
+    </p>
+  );
+}
+
+interface ResultsProps {
+  readonly index: LeaseIndex;
+  readonly text: ByteString;
+  /** The leases of the keys that begin with the text; undefined if the index has all keys. */
+  readonly found?: LeaseKeys;
+  readonly refreshes: number;
+  readonly onRevoke: (id: string) => void;
+}
+
+function emptyTexts(index: LeaseIndex, text: ByteString): { readonly contests: string; readonly leases: string } {
+  if (text !== '')
+    return { contests: 'The search has found no lock or election.', leases: 'The search has found none.' };
+  if (index.isRestricted || index.coverage.kind !== 'complete')
+    return {
+      contests: 'The page has found no lock or election. Others may exist.',
+      leases: 'The page has found none.',
+    };
+  return {
+    contests: 'Nobody holds a lock or takes part in an election.',
+    leases: index.source === 'keys' ? 'No key has a lease.' : 'The cluster has no leases.',
+  };
+}
+
+function Results({ index, text, found, refreshes, onRevoke }: ResultsProps) {
+  const matches = useMemo(() => findMatches(found ? [index, found] : [index], text), [index, found, text]);
+  const empty = emptyTexts(index, text);
+  return (
+    <>
+      {found && (
+        <p class="quiet">The page has not read all leases, so it may miss keys that do not begin with this text.</p>
+      )}
+      {found ? (
+        <CoverageNote coverage={found.coverage} purpose="with this prefix" />
+      ) : (
+        <CoverageNote coverage={index.coverage} purpose={index.source === 'names' ? 'for locks' : 'for leases'} />
+      )}
+      <section aria-labelledby="contests-title">
+        <h2 id="contests-title">Locks and elections</h2>
+        <ContestTable names={matches.contestNames} empty={empty.contests} refreshes={refreshes} />
+      </section>
+      <section aria-labelledby="leases-title">
+        <h2 id="leases-title">{formatCount(matches.ids.length, text === '' ? 'lease' : 'matching lease')}</h2>
+        {matches.ids.length === 0 ? (
+          <p class="message quiet">{empty.leases}</p>
+        ) : (
+          <LeaseTable index={index} matches={matches} text={text} refreshes={refreshes} onRevoke={onRevoke} />
         )}
+      </section>
+    </>
+  );
+}
+
+function PrefixResults(props: ResultsProps) {
+  const { gateway } = useDashboard();
+  const loading = usePacedLoad((signal) => searchPrefix(gateway, props.text, signal), [props.refreshes]);
+  return <Loaded loading={loading}>{(found) => <Results {...props} found={found} />}</Loaded>;
+}
+
+/** Shows the locks and elections with their queues, and the leases. */
+export function LeasesView() {
+  const { gateway, router } = useDashboard();
+  const { find: text = '' } = router.route.value.parameters;
+  const [refreshes, setRefreshes] = useState(0);
+  const refresh = () => setRefreshes((count) => count + 1);
+  const loading = usePacedLoad((signal) => readIndex(gateway, signal), [refreshes]);
+  const [revoked, setRevoked] = useState<string>();
+  return (
+    <div class="page leases">
+      <h1>Leases</h1>
+      <SearchForm text={text} onRefresh={refresh} />
+      <Loaded loading={loading}>
+        {(index) => {
+          const Content = text === '' || hasAllKeys(index) ? Results : PrefixResults;
+          return (
+            <>
+              {index.source === 'keys' && index.isLocal && (
+                <p class="message warning">Without a quorum, you see only the leases that have keys.</p>
+              )}
+              {index.isRestricted && (
+                <p class="message warning">You see only the keys and locks that your roles allow you to read.</p>
+              )}
+              <Content key={text} index={index} text={text} refreshes={refreshes} onRevoke={setRevoked} />
+            </>
+          );
+        }}
       </Loaded>
-      {revoked && <RevokeDialog id={revoked.id} onClose={() => setRevoked(undefined)} onDone={loading.reload} />}
+      {loading.refreshMs > refreshMsMin && (
+        <p class="quiet">
+          The page looks for new leases and locks every {formatSeconds(loading.refreshMs / 1_000)}, to limit the load on
+          the cluster. ↻ looks now.
+        </p>
+      )}
+      {revoked !== undefined && <RevokeDialog id={revoked} onClose={() => setRevoked(undefined)} onDone={refresh} />}
     </div>
   );
 }
