@@ -23,6 +23,8 @@ export interface HistoryState {
   /** Whether older versions were dropped. */
   readonly isTruncated?: boolean;
   readonly isLoading: boolean;
+  /** The watch has lost its connection, so new versions may be missing. */
+  readonly isInterrupted?: boolean;
   readonly error?: unknown;
 }
 
@@ -40,6 +42,7 @@ export class KeyHistory {
     this.key = key;
   }
 
+  /** Reads and follows the versions. After an error, a further call continues. */
   async run(signal: AbortSignal): Promise<void> {
     try {
       const { keyValue } = await readKey(this.gateway, this.key, 0, signal);
@@ -49,7 +52,8 @@ export class KeyHistory {
         startRevision: 1,
         requiresLeader: false,
         signal,
-        onOpen: () => this.update({ isLoading: this.newestRevision < current }),
+        onOpen: () => this.update({ isLoading: this.newestRevision < current, isInterrupted: false, error: undefined }),
+        onInterrupted: () => this.update({ isInterrupted: true }),
         onChanges: (changes) => this.add(changes, current),
         onCompacted: (revision) => this.addOldest(revision, signal),
       });

@@ -33,17 +33,19 @@ function compareMiddle(a: string[], b: string[]): DifferenceLine[] {
   return changes.flatMap(({ added, removed, value }) => lines(added ? 'added' : removed ? 'removed' : 'same', value));
 }
 
-export type DifferencePart =
-  | { readonly kind: 'lines'; readonly lines: readonly DifferenceLine[] }
-  | { readonly kind: 'skipped'; readonly count: number };
+export type DifferencePart<Line> =
+  { readonly kind: 'lines'; readonly lines: readonly Line[] } | { readonly kind: 'skipped'; readonly count: number };
 
 /** Replaces equal lines far from a change by their number. */
-export function withContext(all: readonly DifferenceLine[], context = 3): readonly DifferencePart[] {
+export function withContext<Line extends DifferenceLine>(
+  all: readonly Line[],
+  context = 3,
+): readonly DifferencePart<Line>[] {
   const isNear = new Uint8Array(all.length);
   for (const [index, { kind }] of all.entries()) {
     if (kind !== 'same') isNear.fill(1, Math.max(0, index - context), index + context + 1);
   }
-  const parts: DifferencePart[] = [];
+  const parts: DifferencePart<Line>[] = [];
   for (let start = 0; start < all.length;) {
     let end = start;
     while (end < all.length && isNear[end] === isNear[start]) end++;
