@@ -1,8 +1,9 @@
 import { type Signal, signal } from '@preact/signals';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
+import { ifPermitted } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { permittedReader, type RangeReader } from '../../gateway/readable-ranges.ts';
-import { type Child, folderOf, readChildren, startOf } from './read-children.ts';
+import { type Child, type ChildPage, folderOf, readChildren, startOf } from './read-children.ts';
 
 interface Folder {
   readonly isOpen: boolean;
@@ -14,6 +15,8 @@ interface Folder {
   readonly revision: number;
   /** The number of children that the user has asked for. */
   readonly limit: number;
+  /** The child that leads to the revealed key, if it lies behind "Show more". */
+  readonly distant?: Child | undefined;
 }
 
 /** A line of the tree as it is shown. */
@@ -58,6 +61,8 @@ export class KeyTree {
   readonly chosenFolder: Signal<ByteString>;
   private readonly gateway: Gateway;
   private readonly folders: Signal<ReadonlyMap<ByteString, Folder>> = signal(new Map());
+  /** For each folder, the start of its child that was revealed last. */
+  private readonly revealed = new Map<ByteString, ByteString>();
 
   constructor(gateway: Gateway, options: KeyTreeOptions) {
     this.gateway = gateway;
@@ -88,9 +93,27 @@ export class KeyTree {
     return path;
   }
 
-  /** Opens the folders that lead to a key. */
+  /** Opens the folders that lead to a key, and makes sure that the key has a row if it exists. */
   async reveal(key: ByteString): Promise<void> {
-    for (const folder of this.pathTo(key)) await this.open(folder);
+    if (!key.startsWith(this.options.prefix)) return this.open(this.options.prefix);
+    const steps = this.pathTo(key).map((prefix, index, path) => ({ prefix, start: path[index + 1] ?? key }));
+    for (const { prefix, start } of steps) this.revealed.set(prefix, start);
+    for (const { prefix, start } of steps) {
+      const known = this.folders.value.get(prefix);
+      // The rows of a folder can be older than the key.
+      if (known !== undefined && ![...known.children, known.distant].some((child) => startOf(child) === start))
+        await this.read(prefix, Math.max(known.children.length + 1, pageSize), undefined);
+      await this.open(prefix);
+    }
+  }
+
+  /** Reads the revealed child alone if it follows a page, because millions of children can lie between them. */
+  private async readDistant(prefix: ByteString, page: ChildPage, read: RangeReader): Promise<Child | undefined> {
+    const from = this.revealed.get(prefix);
+    if (from === undefined || page.next === undefined || from < page.next) return undefined;
+    const options = { separator: this.options.separator, revision: page.revision, limit: 1, from };
+    const child = (await ifPermitted(readChildren(read, prefix, options)))?.children[0];
+    return startOf(child) === from ? child : undefined;
   }
 
   choose(folder: ByteString = this.options.prefix): void {
@@ -129,7 +152,7 @@ export class KeyTree {
       // The revision of the cluster falls if a backup is restored.
       if (folder.state === 'ready' && folder.revision !== revision)
         outdated.push({ prefix, revision: folder.revision });
-      for (const child of folder.children) if (child.kind === 'folder') visit(child.prefix);
+      for (const child of [...folder.children, folder.distant]) if (child?.kind === 'folder') visit(child.prefix);
     };
     visit(this.options.prefix);
     return outdated.sort((a, b) => a.revision - b.revision).map(({ prefix }) => prefix);
@@ -156,10 +179,11 @@ export class KeyTree {
       });
       page = { ...rest, children: [...page.children, ...rest.children] };
     }
+    const distant = await this.readDistant(prefix, page, read);
     const current = this.folders.peek().get(prefix);
     // A read that the user has started meanwhile takes precedence.
     if (current?.state !== 'ready' || current.children !== shown.children) return false;
-    this.update(prefix, { ...current, ...page });
+    this.update(prefix, { ...current, ...page, distant });
     if (shown.children.length === 0) this.openFirstFolder(prefix, page.children);
     return JSON.stringify(page.children) !== JSON.stringify(shown.children);
   }
@@ -174,19 +198,21 @@ export class KeyTree {
     const shown = before ?? this.folders.value.get(prefix) ?? unreadFolder;
     this.update(prefix, { ...shown, isOpen: true, state: 'loading' });
     const total = (before?.children.length ?? 0) + limit;
-    const show = (found: readonly Child[], state: 'loading' | 'ready', next?: ByteString, revision = 0) => {
+    const show = (found: readonly Child[], rest: Pick<Folder, 'state' | 'next' | 'revision' | 'distant'>) => {
       const isOpen = this.folders.value.get(prefix)?.isOpen ?? true;
       const children = [...(before?.children ?? []), ...found];
       // A refresh replaces the old lines at its end.
-      if (state === 'ready' || children.length > shown.children.length)
-        this.update(prefix, { isOpen, children, next, state, revision: before?.revision ?? revision, limit: total });
+      if (rest.state === 'ready' || children.length > shown.children.length)
+        this.update(prefix, { ...rest, isOpen, children, revision: before?.revision ?? rest.revision, limit: total });
     };
     try {
       const { separator, revision } = this.options;
-      const onFound = (found: readonly Child[]) => show(found, 'loading');
-      const options = { separator, revision, limit, from: before?.next, onFound };
-      const page = await readChildren(permittedReader(this.gateway), prefix, options);
-      show(page.children, 'ready', page.next, page.revision);
+      const read = permittedReader(this.gateway);
+      const onFound = (found: readonly Child[]) =>
+        show(found, { state: 'loading', next: undefined, revision: 0, distant: shown.distant });
+      const page = await readChildren(read, prefix, { separator, revision, limit, from: before?.next, onFound });
+      const distant = await this.readDistant(prefix, page, read);
+      show(page.children, { state: 'ready', next: page.next, revision: page.revision, distant });
     } catch (error) {
       this.update(prefix, { ...shown, isOpen: true, state: 'failed', error });
     }
@@ -202,23 +228,27 @@ export class KeyTree {
   private addRows(prefix: ByteString, depth: number, rows: Row[]): void {
     const folder = this.folders.value.get(prefix);
     if (folder === undefined || !folder.isOpen) return;
-    const nameStart = this.nameStart(prefix);
-    for (const child of folder.children) {
-      if (child.kind === 'key') {
-        const name = displayName(child.key.slice(nameStart));
-        rows.push({ id: rowId('key', child.key), depth, kind: 'key', key: child.key, name });
-        continue;
-      }
-      const { prefix: childPrefix, count } = child;
-      const isOpen = this.folders.value.get(childPrefix)?.isOpen === true;
-      const name = displayName(childPrefix.slice(nameStart));
-      rows.push({ id: rowId('folder', childPrefix), depth, kind: 'folder', prefix: childPrefix, name, count, isOpen });
-      this.addRows(childPrefix, depth + 1, rows);
-    }
+    for (const child of folder.children) this.addChild(child, prefix, depth, rows);
     if (folder.state === 'loading') rows.push({ id: `loading ${prefix}`, depth, kind: 'loading' });
     else if (folder.state === 'failed')
       rows.push({ id: `failed ${prefix}`, depth, kind: 'failed', prefix, error: folder.error });
     else if (folder.next !== undefined) rows.push({ id: `more ${prefix}`, depth, kind: 'more', prefix });
+    const { distant, children } = folder;
+    // A read that is in progress may have reached the distant child.
+    if (distant !== undefined && (startOf(distant) ?? '') > (startOf(children.at(-1)) ?? ''))
+      this.addChild(distant, prefix, depth, rows);
+  }
+
+  private addChild(child: Child, parent: ByteString, depth: number, rows: Row[]): void {
+    const name = displayName((startOf(child) ?? '').slice(this.nameStart(parent)));
+    if (child.kind === 'key') {
+      rows.push({ id: rowId('key', child.key), depth, kind: 'key', key: child.key, name });
+      return;
+    }
+    const { prefix, count } = child;
+    const isOpen = this.folders.value.get(prefix)?.isOpen === true;
+    rows.push({ id: rowId('folder', prefix), depth, kind: 'folder', prefix, name, count, isOpen });
+    this.addRows(prefix, depth + 1, rows);
   }
 
   /** A name starts after the last separator of the prefix, so that a prefix such as `/users/al` shows `alice`. */

@@ -6,6 +6,7 @@ import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatNumber } from '../shell/format.ts';
+import { formatRoute } from '../shell/router.ts';
 import { KeyName } from '../shell/text.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
@@ -17,14 +18,43 @@ import { ExportDialog, ImportDialog } from './transfer-dialogs.tsx';
 import { TreeView } from './tree-view.tsx';
 import { ValuePane } from './value-pane.tsx';
 
-type OpenDialog = 'create' | 'delete' | 'export' | 'import';
+/** A dialog keeps the keys that it was opened for. */
+interface OpenDialog {
+  readonly kind: 'create' | 'delete' | 'export' | 'import';
+  readonly prefix: ByteString;
+  readonly revision: number;
+}
 
 const separators = ['/', ':', '.', ''] as const;
 
+/** The fields "Prefix" and "At revision", which the tree shows only after "Go". */
+function useTypedFilters(tree: KeyTree) {
+  const { router } = useDashboard();
+  const { prefix, revision } = tree.options;
+  const [prefixText, setPrefixText] = useState(displayName(prefix));
+  const [revisionText, setRevisionText] = useState(revision === 0 ? '' : String(revision));
+  useEffect(() => setPrefixText(displayName(prefix)), [prefix]);
+  useEffect(() => setRevisionText(revision === 0 ? '' : String(revision)), [revision]);
+  // Bytes that are not text are shown as escapes, which stay what they were unless the user changes them.
+  const typedPrefix = prefixText === displayName(prefix) ? prefix : fromText(prefixText);
+  return {
+    prefixText,
+    revisionText,
+    prefix: typedPrefix,
+    revision: Number(revisionText) || 0,
+    setRevisionText,
+    setPrefixText(text: string): void {
+      setPrefixText(text);
+      // The later choice counts, so typing deselects the folder.
+      tree.choose();
+    },
+    apply: () => router.change({ prefix: typedPrefix, at: revisionText }),
+  };
+}
+
 interface FiltersProps {
-  readonly prefix: ByteString;
+  readonly typed: ReturnType<typeof useTypedFilters>;
   readonly separator: ByteString;
-  readonly revision: number;
   /** The text to search for. */
   readonly text: string;
   readonly onText: (text: string) => void;
@@ -32,20 +62,14 @@ interface FiltersProps {
 }
 
 /** Chooses the keys of the tree. The address holds all but the text, so that a link shows the same keys. */
-function Filters({ prefix, separator, revision, text, onText, onRefresh }: FiltersProps) {
+function Filters({ typed, separator, text, onText, onRefresh }: FiltersProps) {
   const { router } = useDashboard();
-  const [typedPrefix, setTypedPrefix] = useState(displayName(prefix));
-  const [typedRevision, setTypedRevision] = useState(revision === 0 ? '' : String(revision));
-  useEffect(() => setTypedPrefix(displayName(prefix)), [prefix]);
-  useEffect(() => setTypedRevision(revision === 0 ? '' : String(revision)), [revision]);
   return (
     <form
       class="filters"
       onSubmit={(event) => {
         event.preventDefault();
-        // Bytes that are not text are shown as escapes, which stay what they were unless the user changes them.
-        const next = typedPrefix === displayName(prefix) ? prefix : fromText(typedPrefix);
-        router.change({ prefix: next, at: typedRevision });
+        typed.apply();
       }}
     >
       <TextField
@@ -53,9 +77,9 @@ function Filters({ prefix, separator, revision, text, onText, onRefresh }: Filte
         class="grow"
         code
         type="search"
-        value={typedPrefix}
+        value={typed.prefixText}
         placeholder="all keys"
-        onInput={setTypedPrefix}
+        onInput={typed.setPrefixText}
       />
       <button type="submit">Go</button>
       <button type="button" aria-label="Refresh" title="Refresh" onClick={onRefresh}>
@@ -73,9 +97,9 @@ function Filters({ prefix, separator, revision, text, onText, onRefresh }: Filte
         class="revision"
         type="number"
         min={1}
-        value={typedRevision}
+        value={typed.revisionText}
         placeholder="now"
-        onInput={setTypedRevision}
+        onInput={typed.setRevisionText}
       />
     </form>
   );
@@ -107,6 +131,38 @@ function ChosenFolder({ tree }: { readonly tree: KeyTree }) {
   );
 }
 
+/** Returns the innermost folder of a prefix that also contains a key. */
+function commonFolder(prefix: ByteString, key: ByteString, separator: ByteString): ByteString {
+  let folder = prefix;
+  while (folder !== '' && !(key.startsWith(folder) && folder.endsWith(separator))) folder = folder.slice(0, -1);
+  return folder;
+}
+
+/** Opens the tree up to the selected key. A new key outside the prefix shortens the prefix. */
+function useRevealedKey(tree: KeyTree, selected: ByteString | undefined): void {
+  const { router } = useDashboard();
+  const last = useRef<{ readonly tree: KeyTree; readonly selected: ByteString | undefined }>(undefined);
+  useEffect(() => {
+    const { prefix, separator } = tree.options;
+    const before = last.current;
+    last.current = { tree, selected };
+    if (selected === undefined) {
+      if (before?.tree !== tree) tree.open(prefix);
+      return;
+    }
+    const isSamePrefix = before?.tree.options.prefix === prefix;
+    const isNewKey = before?.selected !== selected;
+    if (isSamePrefix && isNewKey && !selected.startsWith(prefix)) {
+      const { parameters } = router.route.peek();
+      location.replace(formatRoute('keys', { ...parameters, prefix: commonFolder(prefix, selected, separator) }));
+      return;
+    }
+    tree.reveal(selected);
+    // After the user has entered a prefix, the actions must not fall back to the folder of an earlier key.
+    if (isNewKey || (isSamePrefix && before.tree.chosenFolder.peek() !== prefix)) tree.chooseFolderOf(selected);
+  }, [tree, selected]);
+}
+
 /** Shows the keys as a tree, and the selected key beside it. */
 export function KeysView() {
   const { gateway, monitor, router } = useDashboard();
@@ -120,15 +176,14 @@ export function KeysView() {
     () => new KeyTree(gateway, { prefix, separator, revision }),
     [gateway, prefix, separator, revision],
   );
-  useEffect(() => {
-    // Only a key that comes from the address needs it; the others are selected in the open tree.
-    if (selected === undefined) tree.open(prefix);
-    else tree.reveal(selected);
-  }, [tree]);
-  useEffect(() => {
-    if (selected !== undefined) tree.chooseFolderOf(selected);
-  }, [tree, selected]);
+  useRevealedKey(tree, selected);
+  const typed = useTypedFilters(tree);
   const folder = tree.chosenFolder.value;
+  const open = (kind: OpenDialog['kind']) => {
+    // The tree behind the dialog shows the keys that the dialog acts on.
+    if (folder === prefix) typed.apply();
+    setDialog({ kind, prefix: folder === prefix ? typed.prefix : folder, revision: typed.revision });
+  };
   const rows = tree.rows();
   const select = (key: ByteString) => router.change({ key, show: undefined });
   const close = () => setDialog(undefined);
@@ -150,14 +205,7 @@ export function KeysView() {
         <h1 id="keys-title" class="hidden">
           Keys
         </h1>
-        <Filters
-          prefix={prefix}
-          separator={separator}
-          revision={revision}
-          text={text}
-          onText={setText}
-          onRefresh={refresh}
-        />
+        <Filters typed={typed} separator={separator} text={text} onText={setText} onRefresh={refresh} />
         <OwnRanges view="keys" />
         {revision > 0 && (
           <div class="message past">
@@ -178,32 +226,21 @@ export function KeysView() {
             onSelect={select}
           />
         ) : (
-          <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
+          <EmptyTree prefix={prefix} onCreate={() => open('create')} />
         )}
         {follower !== undefined && <FollowingNote follower={follower} />}
         {text === '' && <SizeSummary tree={tree} measuring={measuring} />}
         {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">
-          <ActionButton needs="anyWrite" class="primary" onClick={() => setDialog('create')}>
+          <ActionButton class="primary" onClick={() => open('create')}>
             Create…
           </ActionButton>
-          <ActionButton needs="anyWrite" onClick={() => setDialog('import')}>
-            Import…
-          </ActionButton>
+          <ActionButton onClick={() => open('import')}>Import…</ActionButton>
           {/* These act on a whole prefix, and not on the results of a search. */}
-          <ActionButton
-            needs={{ read: folderRange(folder) }}
-            isLocal
-            disabled={text !== ''}
-            onClick={() => setDialog('export')}
-          >
+          <ActionButton isLocal disabled={text !== ''} onClick={() => open('export')}>
             Export…
           </ActionButton>
-          <ActionButton
-            needs={{ write: folderRange(folder) }}
-            disabled={text !== '' || revision > 0}
-            onClick={() => setDialog('delete')}
-          >
+          <ActionButton disabled={text !== '' || revision > 0 || typed.revision > 0} onClick={() => open('delete')}>
             Delete all…
           </ActionButton>
         </div>
@@ -213,9 +250,9 @@ export function KeysView() {
       ) : (
         <ValuePane key={selected} selected={selected} revision={revision} refreshes={refreshes} onChanged={refresh} />
       )}
-      {dialog === 'create' && (
+      {dialog?.kind === 'create' && (
         <CreateDialog
-          prefix={folder}
+          prefix={dialog.prefix}
           onClose={close}
           onCreated={(key) => {
             refresh();
@@ -223,9 +260,9 @@ export function KeysView() {
           }}
         />
       )}
-      {dialog === 'delete' && <DeleteFolderDialog prefix={folder} onClose={close} onDone={refresh} />}
-      {dialog === 'export' && <ExportDialog prefix={folder} revision={revision} onClose={close} />}
-      {dialog === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
+      {dialog?.kind === 'delete' && <DeleteFolderDialog prefix={dialog.prefix} onClose={close} onDeleted={refresh} />}
+      {dialog?.kind === 'export' && <ExportDialog prefix={dialog.prefix} revision={dialog.revision} onClose={close} />}
+      {dialog?.kind === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
     </div>
   );
 }

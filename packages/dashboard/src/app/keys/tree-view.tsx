@@ -65,11 +65,52 @@ function useKeptFocus(element: RefObject<HTMLElement | null>, rows: readonly Row
   });
 }
 
+/**
+ * Scrolls to the row of a newly selected key as soon as the row exists. Until the user scrolls or opens a folder, the
+ * row also stays in view when the tree changes its size: notes appear below it, and a narrow window hides it at first.
+ * @returns a function that ends this
+ */
+function useScrollToSelected(
+  element: RefObject<HTMLElement | null>,
+  rows: readonly Row[],
+  { tree, selected }: Pick<TreeViewProps, 'tree' | 'selected'>,
+): () => void {
+  /** `top` is the position of the tree after the last scroll to the key. */
+  const target = useRef<{ readonly key: ByteString; top?: number }>(undefined);
+  const scroll = useRef(() => {});
+  scroll.current = () => {
+    const [area, wanted] = [element.current, target.current];
+    if (!area?.clientHeight || wanted === undefined) return;
+    const row = area.children[rows.findIndex((one) => one.kind === 'key' && one.key === wanted.key)];
+    if (row === undefined || (wanted.top ?? area.scrollTop) !== area.scrollTop) return;
+    const [outer, inner] = [area.getBoundingClientRect(), row.getBoundingClientRect()];
+    if (inner.top < outer.top || inner.bottom > outer.bottom)
+      area.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2;
+    wanted.top = area.scrollTop;
+  };
+  useLayoutEffect(() => {
+    if (selected !== undefined) target.current = { key: selected };
+  }, [tree, selected]);
+  useLayoutEffect(() => {
+    if (target.current?.top === undefined) scroll.current();
+  });
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(() => scroll.current());
+    if (element.current !== null) observer.observe(element.current);
+    return () => observer.disconnect();
+  }, []);
+  return () => {
+    target.current = undefined;
+  };
+}
+
 /** Shows folders and keys. The arrow keys move and open as in other trees, and Tab leaves the tree. */
 export function TreeView({ tree, rows, sizes, selected, onSelect }: TreeViewProps) {
   const element = useRef<HTMLDivElement>(null);
   useKeptFocus(element, rows);
+  const stopScrolling = useScrollToSelected(element, rows, { tree, selected });
   const activate = (row: Row) => {
+    stopScrolling();
     if (row.kind === 'key') {
       tree.chooseFolderOf(row.key);
       onSelect(row.key);
