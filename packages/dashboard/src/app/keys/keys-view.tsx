@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type ByteString, displayName, fromText } from '../../gateway/bytes.ts';
+import { type ByteString, fromEditedName, toEditedName } from '../../gateway/bytes.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
 import { folderRange } from '../access/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
@@ -31,12 +31,11 @@ const separators = ['/', ':', '.', ''] as const;
 function useTypedFilters(tree: KeyTree) {
   const { router } = useDashboard();
   const { prefix, revision } = tree.options;
-  const [prefixText, setPrefixText] = useState(displayName(prefix));
+  const [prefixText, setPrefixText] = useState(toEditedName(prefix));
   const [revisionText, setRevisionText] = useState(revision === 0 ? '' : String(revision));
-  useEffect(() => setPrefixText(displayName(prefix)), [prefix]);
+  useEffect(() => setPrefixText(toEditedName(prefix)), [prefix]);
   useEffect(() => setRevisionText(revision === 0 ? '' : String(revision)), [revision]);
-  // Bytes that are not text are shown as escapes, which stay what they were unless the user changes them.
-  const typedPrefix = prefixText === displayName(prefix) ? prefix : fromText(prefixText);
+  const typedPrefix = fromEditedName(prefixText, prefix);
   return {
     prefixText,
     revisionText,

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { type ByteString, displayName, fromEditedName, preview } from '../../gateway/bytes.ts';
+import { type ByteString, fromEditedName, preview, toEditedName } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
 import { TextField } from '../shell/fields.tsx';
 import { formatCount, formatNumber, formatSeconds } from '../shell/format.ts';
@@ -13,8 +13,8 @@ import { RevokeDialog } from './revoke-dialog.tsx';
 
 function SearchForm({ text, onRefresh }: { readonly text: ByteString; readonly onRefresh: () => void }) {
   const { router } = useDashboard();
-  const [typed, setTyped] = useState(displayName(text));
-  useEffect(() => setTyped(displayName(text)), [text]);
+  const [typed, setTyped] = useState(toEditedName(text));
+  useEffect(() => setTyped(toEditedName(text)), [text]);
   const onInput = (value: string) => {
     setTyped(value);
     if (value === '') router.change({ find: undefined });
