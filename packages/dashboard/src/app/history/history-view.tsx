@@ -1,8 +1,8 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { explain, isFailure } from '../../gateway/errors.ts';
-import { type KeyValue, readKey } from '../../gateway/keys.ts';
+import { isFailure } from '../../gateway/errors.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
+import { keyRange } from '../access/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField } from '../shell/fields.tsx';
@@ -113,14 +113,8 @@ export function HistoryView({
   readonly selected: ByteString;
   readonly onRestored: () => void;
 }) {
-  const { gateway, notices } = useDashboard();
   const [chosen, setChosen] = useState<number>();
-  const [restoring, setRestoring] = useState<{ readonly version: Version; readonly current: KeyValue | undefined }>();
-  const restore = (version: Version) =>
-    readKey(gateway, selected).then(
-      ({ keyValue }) => setRestoring({ version, current: keyValue }),
-      (problem: unknown) => notices.show(explain(problem)),
-    );
+  const [restoring, setRestoring] = useState<Version>();
   const { versions, oldestRevision, isTruncated, isLoading, isInterrupted, error, retry } = useHistory(selected);
   const shown = versions.find(({ revision }) => revision === chosen) ?? versions[0];
   if (error !== undefined) return <ErrorMessage error={error} onRetry={retry} />;
@@ -159,7 +153,7 @@ export function HistoryView({
         <VersionDetails
           version={shown}
           versions={versions}
-          onRestore={shown === versions[0] ? undefined : () => restore(shown)}
+          onRestore={shown === versions[0] ? undefined : () => setRestoring(shown)}
         />
       )}
       {restoring && (

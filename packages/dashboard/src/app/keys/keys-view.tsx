@@ -178,10 +178,11 @@ export function KeysView() {
   useRevealedKey(tree, selected);
   const typed = useTypedFilters(tree);
   const folder = tree.chosenFolder.value;
+  const target = folder === prefix ? typed.prefix : folder;
   const open = (kind: OpenDialog['kind']) => {
     // The tree behind the dialog shows the keys that the dialog acts on.
     if (folder === prefix) typed.apply();
-    setDialog({ kind, prefix: folder === prefix ? typed.prefix : folder, revision: typed.revision });
+    setDialog({ kind, prefix: target, revision: typed.revision });
   };
   const rows = tree.rows();
   const select = (key: ByteString) => router.change({ key, show: undefined });
@@ -231,15 +232,15 @@ export function KeysView() {
         {text === '' && <SizeSummary tree={tree} measuring={measuring} />}
         {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">
-          <ActionButton class="primary" onClick={() => open('create')}>
+          <ActionButton needs="anyWrite" class="primary" onClick={() => open('create')}>
             Create…
           </ActionButton>
-          <ActionButton onClick={() => open('import')}>Import…</ActionButton>
+          <ActionButton needs="anyWrite" onClick={() => open('import')}>Import…</ActionButton>
           {/* These act on a whole prefix, and not on the results of a search. */}
-          <ActionButton isLocal disabled={text !== ''} onClick={() => open('export')}>
+          <ActionButton needs={{ read: folderRange(target) }} isLocal disabled={text !== ''} onClick={() => open('export')}>
             Export…
           </ActionButton>
-          <ActionButton disabled={text !== '' || revision > 0 || typed.revision > 0} onClick={() => open('delete')}>
+          <ActionButton needs={{ write: folderRange(target) }} disabled={text !== '' || revision > 0 || typed.revision > 0} onClick={() => open('delete')}>
             Delete all…
           </ActionButton>
         </div>
@@ -259,7 +260,7 @@ export function KeysView() {
           }}
         />
       )}
-      {dialog?.kind === 'delete' && <DeleteFolderDialog prefix={dialog.prefix} onClose={close} onDeleted={refresh} />}
+      {dialog?.kind === 'delete' && <DeleteFolderDialog prefix={dialog.prefix} onClose={close} onDone={refresh} />}
       {dialog?.kind === 'export' && <ExportDialog prefix={dialog.prefix} revision={dialog.revision} onClose={close} />}
       {dialog?.kind === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
     </div>

@@ -64,7 +64,7 @@ export function LeaseTable({ index, matches, text, refreshes, onRevoke }: LeaseT
     );
   };
   const revokeButton = ({ id }: LeaseState) => (
-    <ActionButton aria-label={`Revoke ${formatId(id)}`} onClick={() => onRevoke(id)}>
+    <ActionButton needs="anyWrite" aria-label={`Revoke ${formatId(id)}`} onClick={() => onRevoke(id)}>
       Revoke…
     </ActionButton>
   );
