@@ -20,15 +20,20 @@ export interface LoadRates {
 
 /** The load of one client, method or prefix. */
 export interface LoadRow extends LoadRates {
-  /** The name is unique in its table. It can contain any text that a client has chosen. */
+  /** The name can contain any text that a client has chosen. */
   readonly name: string;
 }
 
-/** The name of a client is `user NAME`, `certificate NAME`, `HOST:PORT` or `HOST`. */
+/** Returns a text that is unique in the table of the row. */
+export function loadRowId({ name, agent = '' }: LoadRow & { readonly agent?: string }): string {
+  return `${name.length} ${name}${agent}`;
+}
+
+/** The name of a client is `user NAME`, `certificate NAME`, `HOST:PORT` or `HOST`. Each agent has its own row. */
 export interface ClientRow extends LoadRow {
   /** The address of one of the client's connections. */
   readonly address: string;
-  /** The `user-agent` header of that connection, or an empty string. */
+  /** The `user-agent` header of the requests, or an empty string. */
   readonly agent: string;
 }
 

@@ -13,6 +13,8 @@ export const clientsMax = 2048;
  * it counts for its host, so that a script that starts etcdctl again and again is one client.
  */
 export const ownRowCalls = 10;
+/** The programs of one user or host have separate rows. Above this number, the others share a row without an agent. */
+export const agentsMax = 4;
 export const nameLengthMax = 128;
 
 export class Client extends Tally {
@@ -36,10 +38,11 @@ interface Connection {
   client: Client | undefined;
 }
 
-/** Finds the client of a call: its user, the name in its certificate, or its address. */
+/** Finds the client of a call: its user, the name in its certificate, or its address, and its program. */
 export class ClientTable {
   private readonly access: Pick<Access, 'isAuthEnabled' | 'userOf'>;
-  private readonly byName = new Map<string, Client>();
+  private readonly byName = new Map<string, readonly Client[]>();
+  private size = 0;
   private readonly others = new Client(othersName, '', '');
   private readonly connections = new WeakMap<Peer, Connection>();
   /** The requests of a connection arrive in batches, so most calls need no lookup. */
@@ -69,17 +72,24 @@ export class ClientTable {
   /** Returns the rows of the current interval. */
   rows(): ClientRow[] {
     return [...this.byName.values(), this.others]
+      .flat()
       .filter((client) => !client.isEmpty)
       .map((client) => ({ name: client.name, address: client.address, agent: client.agent, ...sumOf([client]) }));
   }
 
-  /** Begins the next interval. Only the clients with these names stay. */
+  /** Begins the next interval. Only the clients with these names stay, without their idle programs. */
   restart(kept: ReadonlySet<string>): void {
     this.others.clear();
-    for (const client of this.byName.values()) {
-      client.clear();
-      client.isRemoved = !kept.has(client.name);
-      if (client.isRemoved) this.byName.delete(client.name);
+    this.size = 0;
+    for (const [name, clients] of this.byName) {
+      for (const client of clients) {
+        client.isRemoved = !kept.has(name) || (clients.length > 1 && client.isEmpty);
+        client.clear();
+      }
+      const staying = clients.filter(({ isRemoved }) => !isRemoved);
+      if (staying.length === 0) this.byName.delete(name);
+      else this.byName.set(name, staying);
+      this.size += staying.length;
     }
   }
 
@@ -97,12 +107,15 @@ export class ClientTable {
   }
 
   private rowOf(name: string, call: Call, isLight: boolean): Client {
-    let client = this.byName.get(name);
-    if (client !== undefined) return client;
-    if (this.byName.size >= (isLight ? clientsMax / 2 : clientsMax)) return this.others;
-    const agent = call.metadata.get('user-agent') ?? call.metadata.get('grpcgateway-user-agent') ?? '';
-    client = new Client(name, shortened(addressOf(call)), shortened(agent));
-    this.byName.set(name, client);
+    const clients = this.byName.get(name) ?? [];
+    const agent = shortened(call.metadata.get('user-agent') ?? call.metadata.get('grpcgateway-user-agent') ?? '');
+    const shownAgent = clients.length < agentsMax ? agent : '';
+    const known = clients.find((one) => one.agent === agent) ?? clients.find((one) => one.agent === shownAgent);
+    if (known !== undefined) return known;
+    if (this.size >= (isLight ? clientsMax / 2 : clientsMax)) return this.others;
+    const client = new Client(name, shortened(addressOf(call)), shownAgent);
+    this.byName.set(name, [...clients, client]);
+    this.size++;
     return client;
   }
 }

@@ -259,3 +259,26 @@ test('only a request that is slower than the twentieth of its minute can enter t
     ],
   );
 });
+
+test('the programs of one host or user have separate rows, up to four with an agent', () => {
+  for (const user of ['', 'root']) {
+    const { state, table, find } = clientTable();
+    state.user = user;
+    const request = (agent: string) => {
+      find(localPeer, { token: 't', 'x-forwarded-for': 'host', 'grpcgateway-user-agent': agent }).requests++;
+    };
+    const merged = () => {
+      const tables = { total: new Tally(), clients: table.rows(), methods: [], prefixes: [] };
+      return mergeTables([tables, tables]).clients.map(({ agent, requests }) => `${agent}:${requests / 2}`);
+    };
+    for (const agent of ['browser', 'curl', 'curl', 'c', 'd', 'e', 'f', 'browser', 'curl']) request(agent);
+    assert.deepEqual(merged().sort(), [':2', 'browser:2', 'c:1', 'curl:3', 'd:1']);
+    // An idle program frees its row.
+    const kept = new Set(table.rows().map(({ name }) => name));
+    table.restart(kept);
+    request('curl');
+    table.restart(kept);
+    request('e');
+    assert.deepEqual(merged(), ['e:1']);
+  }
+});

@@ -1,4 +1,4 @@
-import { type LoadRates, type LoadRow, type LoadTables, othersName, sortLoad } from '@quorate/api';
+import { type LoadRates, type LoadRow, type LoadTables, loadRowId, othersName, sortLoad } from '@quorate/api';
 
 /** The load of one row of a table in the current interval. It has amounts, not rates. */
 export class Tally implements LoadRates {
@@ -70,8 +70,8 @@ export function mergeTables(all: readonly LoadTables[], factor = 1): LoadTables 
 }
 
 function mergeRows<Row extends LoadRow>(rows: readonly Row[], factor: number): Row[] {
-  const byName = Map.groupBy(rows, ({ name }) => name);
-  return [...byName.values()].map((same) => ({ ...(same.at(-1) as Row), ...sumOf(same, factor) }));
+  const byId = Map.groupBy(rows, loadRowId);
+  return [...byId.values()].map((same) => ({ ...(same.at(-1) as Row), ...sumOf(same, factor) }));
 }
 
 /** A prefix is never after the prefixes below it, so each kept row keeps its parent. */

@@ -1,4 +1,4 @@
-import { type LoadOrder, type LoadRates, type LoadRow, shareOf } from '@quorate/api';
+import { type LoadOrder, type LoadRates, type LoadRow, loadRowId, shareOf } from '@quorate/api';
 import type { ComponentChildren } from 'preact';
 import { formatPercent } from '../shell/format.ts';
 import { rateColumns } from './rate-columns.ts';
@@ -40,7 +40,7 @@ export function RateTable<Row extends LoadRow & { readonly depth?: number }>(pro
       </thead>
       <tbody>
         {rows.map((row) => (
-          <tr key={row.name}>
+          <tr key={loadRowId(row)}>
             <th scope="row" style={{ '--depth': row.depth ?? 0 }}>
               {children(row)}
             </th>
