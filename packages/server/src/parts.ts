@@ -3,6 +3,8 @@
  * clock, the disk and the network, like the simulator. Programs use `startMember` and `startQuorate`.
  */
 
+/** @internal */
+export type { HttpHandler } from '@quorate/gateway';
 export { type Dashboard, dashboardRedirect, isDashboardPath } from '@quorate/gateway';
 export type {
   PeerClient,
@@ -47,6 +49,8 @@ export type { PeerNetwork } from './replica/peer-network.ts';
 export { applyLogToCopy } from './start/apply-log-to-copy.ts';
 export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
+/** @internal */
+export { webSocketUpgrade } from './start/http/web-socket.ts';
 /** @internal */
 export { makeJsonHandler } from './start/json-handler.ts';
 export { openRecovery } from './start/open-recovery.ts';

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { createServer } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
@@ -53,10 +52,8 @@ test('a member serves its page as the user of the certificate of the browser, an
 test('the command makes calls as the user of its certificate only for a page that knows the secret', async (t) => {
   const options = { endpoints: [await startMember(t)], tls: identity('root'), pageRules: {} };
   const site = new Site({ dashboard: { respond: () => assert.fail() }, log: assert.fail }, options);
-  t.after(() => site.close());
   const secret = site.link?.secret ?? '';
-  const server = createServer(site.listener);
-  const url = `http://127.0.0.1:${await listenOnLoopback(t, server)}${range.path}`;
+  const url = `http://127.0.0.1:${await listenOnLoopback(t, site.server)}${range.path}`;
   const post = async (given: string) => {
     const response = await fetch(url, { method: 'POST', body: range.body, headers: { 'quorate-certificate': given } });
     return `${response.status} ${await response.text()}`;

@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { endpointAddress, endpointProblem, printable } from '@quorate/text-formats';
 import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { loadDashboard } from 'quorate/parts';
@@ -56,8 +55,7 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
   const log = (line: string) => program.stderr.write(`${printable(line)}\n`);
   const site = new Site({ dashboard, log }, { endpoints, tls: tlsOf(flags), pageRules: pageRulesOf(flags) });
-  const server = createServer(site.listener).once('close', () => site.close());
-  const { link, user } = site;
+  const { server, link, user } = site;
   const url = `${await listen(server, flags.text('listen-addr'))}/dashboard/`;
   const use = user === undefined ? 'uses your certificate' : `signs in as "${printable(user.name)}"`;
   const linkLine = link === undefined ? '' : `Keep this link secret. It ${use}: ${url}?secret=${link.secret}\n`;

@@ -1,6 +1,4 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
-import { certificateHeader } from '@quorate/api';
 
 const secretBytes = 24;
 
@@ -8,8 +6,8 @@ const secretBytes = 24;
 export class SecretLink {
   readonly secret: string = randomBytes(secretBytes).toString('base64url');
 
-  isKnownTo({ headers }: IncomingMessage): boolean {
-    const [given, secret] = [Buffer.from(String(headers[certificateHeader])), Buffer.from(this.secret)];
+  hasSecret(text: string | undefined): boolean {
+    const [given, secret] = [Buffer.from(text ?? ''), Buffer.from(this.secret)];
     return given.length === secret.length && timingSafeEqual(given, secret);
   }
 }

@@ -16,8 +16,7 @@ async function open(t: TestContext, tls: Tls) {
   const dashboard = { respond: () => ({ status: 200, headers: [], body: '' }) };
   const pageRules = { origins: ['http://front.example'] };
   const site = new Site({ dashboard, log: assert.fail }, { endpoints, tls, pageRules });
-  t.after(() => site.close());
-  return { site, seen, url: `http://127.0.0.1:${await listenOnLoopback(t, createServer(site.listener))}` };
+  return { site, seen, url: `http://127.0.0.1:${await listenOnLoopback(t, site.server)}` };
 }
 
 test('only the own page and listed origins reach the cluster, and the member sees no page', async (t) => {

@@ -1,15 +1,18 @@
 import { X509Certificate } from 'node:crypto';
-import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import { certificateHeader } from '@quorate/api';
 import { attempt } from '@quorate/base';
 import { commonNameOf } from '@quorate/tls/node';
-import type { PageRules } from '@quorate/transport';
+import { type PageRules, pageRefusal } from '@quorate/transport';
 import { refusingPages } from '@quorate/transport/node';
 import { type Dashboard, dashboardRedirect, isDashboardPath } from 'quorate/parts';
 import { CertificateUser } from './certificate-user.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
 import { pageRequestOf } from './page-request.ts';
 import { SecretLink } from './secret-link.ts';
+import { WatchSockets, watchSocketHeaders } from './watch-sockets.ts';
 
 export type Tls = Omit<ConnectionOptions, 'cert'> & { readonly cert?: Buffer | string };
 
@@ -26,7 +29,8 @@ export interface SiteOptions {
 
 /** Serves the files of the dashboard, and passes the calls of admitted visitors to the cluster. */
 export class Site {
-  readonly listener: RequestListener;
+  /** The caller binds and closes it. */
+  readonly server: Server;
   /** It exists if the command has a certificate. */
   readonly link: SecretLink | undefined;
   /** It exists if that certificate has a common name. */
@@ -41,11 +45,20 @@ export class Site {
     this.user = userOf(tls);
     // A visitor may have no other way to the members, so their metrics count as private.
     const rules = { ...pageRules, hasPrivateReads: true };
-    this.listener = refusingPages(rules, (request, response) => this.route(request, response));
+    // A refused upgrade becomes an ordinary request, and gets the response of the same checks.
+    this.server = createServer(
+      { shouldUpgradeCallback: (request) => this.admitsSocket(request, rules) },
+      refusingPages(rules, (request, response) => this.route(request, response)),
+    );
+    const sockets = new WatchSockets((request, response) => this.forward(request, response));
+    this.server.on('upgrade', (request, socket, head) => sockets.accept(request, socket as Socket, head));
+    this.server.once('close', () => this.user?.close());
   }
 
-  close(): void {
-    this.user?.close();
+  private admitsSocket(request: IncomingMessage, rules: PageRules): boolean {
+    const headers = watchSocketHeaders(request);
+    if (headers === undefined || this.link?.hasSecret(headers.get(certificateHeader)) === false) return false;
+    return pageRefusal({ ...pageRequestOf(request), secure: false }, rules) === undefined;
   }
 
   private route(request: IncomingMessage, response: ServerResponse): void {
@@ -63,7 +76,7 @@ export class Site {
 
   private forward(request: IncomingMessage, response: ServerResponse): void {
     // Every connection to a member presents the certificate, and the certificate alone may grant access.
-    if (this.link !== undefined && !this.link.isKnownTo(request)) {
+    if (this.link?.hasSecret(request.headers[certificateHeader]?.toString()) === false) {
       respond(response, 403, 'open the secret link that "quorate dashboard" has printed', { needsLink: true });
       return;
     }

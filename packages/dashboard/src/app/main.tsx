@@ -1,4 +1,6 @@
 import { render } from 'preact';
+import { pageClock } from '../gateway/page-clock.ts';
+import { watchSocketsOf } from '../gateway/watch-sockets.ts';
 import { App } from './app.tsx';
 import { takeLinkSecret } from './login/link-secret.ts';
 import { DashboardContext } from './shell/context.ts';
@@ -8,7 +10,7 @@ import { ThemeChoice } from './shell/theme.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {
-  const connection = { fetch: window.fetch.bind(window), baseUrl: '../v3/', linkSecret: takeLinkSecret(window) };
+  const connection = { fetch: window.fetch.bind(window), sockets: watchSocketsOf(window, pageClock), baseUrl: '../v3/', linkSecret: takeLinkSecret(window) };
   const router = new Router(window);
   const sessions = new Sessions(connection, router);
   const page = { sessions, router, theme: new ThemeChoice(window) };

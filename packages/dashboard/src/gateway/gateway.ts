@@ -1,12 +1,16 @@
 import { type Signal, signal } from '@preact/signals';
 import { certificateHeader, certificateUserHeader, GrpcStatus } from '@quorate/api';
+import { attempt } from '@quorate/base';
 import { GatewayError, isAbort, isFailure, lacksQuorum, noResponse } from './errors.ts';
-import { jsonLines } from './lines.ts';
+import { linesOf } from './lines.ts';
 import type { CallPath, Calls } from './messages.ts';
+import type { WatchSockets } from './watch-sockets.ts';
 
 /** What the gateway needs from its surroundings. */
 export interface GatewayDeps {
   readonly fetch: typeof fetch;
+  /** Without them, watches use `fetch`. */
+  readonly sockets?: WatchSockets | undefined;
   /** The address of `/v3/` with its slash, relative to the page. */
   readonly baseUrl: string;
   /** The cluster wants a login. Resolves after one; rejects if the user declines. */
@@ -187,14 +191,29 @@ export class Gateway {
       .catch(asFailure);
   }
 
-  /** Makes a call whose response is a stream. */
+  /** Makes a call whose response is a stream. A watch uses a WebSocket if it can. */
   async *stream<Result>(path: string, request: object, options: SendOptions): AsyncGenerator<Result, void, undefined> {
-    const response = await this.withLogin(path, request, options);
-    if (response.body === null) return;
-    for await (const line of jsonLines(response.body)) {
-      const { result, error } = line as { result?: Result; error?: object };
-      if (error !== undefined) throw errorOf(response.status, JSON.stringify({ error }));
-      if (result !== undefined) yield result;
+    const { linkSecret } = this.deps;
+    // A member does not accept the certificate of the browser for a WebSocket.
+    const usesBrowserCertificate = linkSecret === undefined && this.certificateUser.peek() !== '';
+    const sockets = path === 'watch' && !usesBrowserCertificate ? this.deps.sockets : undefined;
+    let lines = await sockets?.open({
+      address: this.addressOf(path, options.endpoint ?? this.preferredEndpoint),
+      headers: this.headersOf(this.token, options),
+      body: JSON.stringify(request),
+      signal: this.signalOf(options),
+    });
+    if (lines === undefined) {
+      // A browser does not tell why a WebSocket has failed. This request gets the reason, or passes where it cannot.
+      const { body } = await this.withLogin(path, request, options);
+      sockets?.suspend();
+      if (body === null) return;
+      lines = linesOf(body);
+    }
+    for await (const line of lines) {
+      const result = attempt(() => (JSON.parse(line) as { readonly result?: Result }).result);
+      if (result === undefined) throw errorOf(502, line);
+      yield result;
     }
   }
 
@@ -217,20 +236,31 @@ export class Gateway {
     return { [certificateHeader]: this.deps.linkSecret ?? 'use' };
   }
 
-  private send(path: string, request: object, token: string, options: SendOptions): Promise<Response> {
-    const headers = {
-      'Content-Type': 'application/json',
+  private headersOf(token: string, { requiresLeader }: SendOptions): Record<string, string> {
+    return {
       ...this.certificateHeaders,
       ...(token === '' ? {} : { Authorization: token }),
-      ...(options.requiresLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
+      ...(requiresLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
     };
+  }
+
+  private addressOf(path: string, endpoint: number | undefined): string {
+    return `${this.deps.baseUrl}${path}${endpoint === undefined ? '' : `?endpoint=${endpoint}`}`;
+  }
+
+  private signalOf({ signal }: CallOptions): AbortSignal {
+    return signal === undefined ? this.signal : AbortSignal.any([this.signal, signal]);
+  }
+
+  private send(path: string, request: object, token: string, options: SendOptions): Promise<Response> {
+    const headers = { 'Content-Type': 'application/json', ...this.headersOf(token, options) };
     return this.fetch(path, options, { method: 'POST', headers, body: JSON.stringify(request) });
   }
 
-  private async fetch(path: string, { endpoint, signal }: CallOptions, init: RequestInit): Promise<Response> {
-    const address = `${this.deps.baseUrl}${path}${endpoint === undefined ? '' : `?endpoint=${endpoint}`}`;
-    const ended = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal]);
-    const response = await this.deps.fetch(address, { ...init, cache: 'no-store', signal: ended }).catch(asFailure);
+  private async fetch(path: string, options: CallOptions, init: RequestInit): Promise<Response> {
+    const response = await this.deps
+      .fetch(this.addressOf(path, options.endpoint), { ...init, cache: 'no-store', signal: this.signalOf(options) })
+      .catch(asFailure);
     this.endpoints = response.headers.get('Quorate-Endpoints')?.split(',') ?? this.endpoints;
     const user = response.headers.get(certificateUserHeader);
     if (user !== null) this.certificateUser.value = decodeURIComponent(user);

@@ -1,5 +1,5 @@
-/** Splits a response body into the JSON values of its lines. */
-export async function* jsonLines(body: ReadableStream<Uint8Array>): AsyncGenerator<unknown, void, undefined> {
+/** Splits a response body into its lines, and omits empty lines. */
+export async function* linesOf(body: ReadableStream<Uint8Array>): AsyncGenerator<string, void, undefined> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
   // A line may come in many chunks. They are joined only at its end, which keeps long lines fast.
@@ -12,11 +12,11 @@ export async function* jsonLines(body: ReadableStream<Uint8Array>): AsyncGenerat
       for (const piece of pieces.slice(1)) {
         const line = parts.join('');
         parts = [piece];
-        if (line.trim() !== '') yield JSON.parse(line);
+        if (line.trim() !== '') yield line;
       }
       if (!done) continue;
       const rest = parts.join('');
-      if (rest.trim() !== '') yield JSON.parse(rest);
+      if (rest.trim() !== '') yield rest;
       return;
     }
   } finally {

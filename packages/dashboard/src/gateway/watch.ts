@@ -5,6 +5,8 @@ import type { Gateway } from './gateway.ts';
 import { type KeyValue, keyValueOf } from './keys.ts';
 import type { WatchResponse } from './messages.ts';
 import { pageClock } from './page-clock.ts';
+import { readAhead } from './read-ahead.ts';
+import { checkReadPermission } from './read-permission.ts';
 
 export interface KeyChange {
   readonly type: 'put' | 'delete';
@@ -28,6 +30,8 @@ export interface WatchOptions {
   readonly onOpen?: () => void;
   /** The watch was interrupted and tries again. */
   readonly onInterrupted?: (error: unknown) => void;
+  /** The watch waits for a sign-in. It fails if the user declines. */
+  readonly onLoginNeeded?: () => void;
   /** History before this revision is missing, because the cluster has compacted it. The watch goes on from there. */
   readonly onCompacted?: (revision: number) => void | Promise<void>;
   readonly signal: AbortSignal;
@@ -35,10 +39,17 @@ export interface WatchOptions {
 
 const retryMsMin = 250;
 const retryMsMax = 5_000;
+/** A busy watch checks the permission at most once in this time. */
+const checkIntervalMs = 100;
+/** The watch stops reading while responses of this length wait for the check of the permission. */
+const waitingLengthMax = 16 * 1024 * 1024;
 
 /**
  * Watches keys and resumes after a lost connection without missing a change. Returns when the signal aborts, and throws
  * errors that stay.
+ *
+ * etcd checks the permission only when it creates a watch. So this function checks the permission again after changes
+ * have arrived, and before it delivers them.
  */
 export async function watch(gateway: Gateway, key: ByteString, options: WatchOptions): Promise<void> {
   const { signal, onInterrupted = () => {} } = options;
@@ -57,6 +68,7 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
       if (signal.aborted) return;
       if (error instanceof GatewayError) {
         if (error.kind === 'login') {
+          options.onLoginNeeded?.();
           await gateway.renewLogin(token);
           continue;
         }
@@ -68,7 +80,7 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
   }
 }
 
-/** Returns true if the cluster has compacted the next revision, and false when the connection is lost. */
+/** Returns true if the cluster has compacted the next revision, and false if the watch is interrupted. */
 async function watchOnce(
   gateway: Gateway,
   key: ByteString,
@@ -85,36 +97,62 @@ async function watchOnce(
   position: { next: number },
   onSuccess: () => void,
 ): Promise<boolean> {
-  const create_request = {
-    ...(single ? { key: btoa(key) } : { key: btoa(key || '\0'), range_end: btoa(end) }),
-    ...(position.next === 0 ? {} : { start_revision: position.next }),
-    prev_kv: withPrevious,
-  };
-  for await (const response of gateway.stream<WatchResponse>('watch', { create_request }, { signal, requiresLeader })) {
-    if (response.compact_revision !== undefined) {
-      position.next = Number(response.compact_revision);
-      await onCompacted(position.next);
-      return true;
+  const range = single ? { key: btoa(key) } : { key: btoa(key || '\0'), range_end: btoa(end) };
+  // A browser delays new WebSockets after failed ones, so an ordinary call must reach the server first.
+  await checkReadPermission(gateway, range, signal);
+  const start = position.next === 0 ? {} : { start_revision: position.next };
+  const request = { create_request: { ...range, ...start, prev_kv: withPrevious } };
+  const ended = new AbortController();
+  const options = { signal: AbortSignal.any([signal, ended.signal]), requiresLeader, isBackground: true };
+  const responses = gateway.stream<WatchResponse>('watch', request, options);
+  try {
+    for await (const batch of readAhead(responses, lengthOf, waitingLengthMax)) {
+      if (signal.aborted) break;
+      const created = batch.find(({ created, canceled }) => created && !canceled);
+      if (created !== undefined) {
+        onSuccess();
+        onOpen();
+        if (position.next === 0) position.next = Number(created.header?.revision ?? 0) + 1;
+      }
+      const changes = batch.flatMap(changesOf);
+      const revision = changes.at(-1)?.current.modRevision;
+      if (revision !== undefined) {
+        // Another member may answer the check. If it lags, it may not know of a revocation before these changes.
+        if ((await checkReadPermission(gateway, range, signal)) < revision || signal.aborted) break;
+        position.next = revision + 1;
+        onChanges(changes);
+      }
+      const last = batch.find(({ canceled, compact_revision }) => canceled || compact_revision !== undefined);
+      if (last?.compact_revision !== undefined) {
+        position.next = Number(last.compact_revision);
+        await onCompacted(position.next);
+        return true;
+      }
+      if (last !== undefined) {
+        // A member gives the same reason for a missing permission and for a missing login. The check tells them apart.
+        await checkReadPermission(gateway, range, signal);
+        throw new GatewayError(last.cancel_reason ?? 'the watch was canceled', 2);
+      }
+      if (revision !== undefined) await delay(checkIntervalMs, signal);
     }
-    if (response.canceled) throw new GatewayError(response.cancel_reason ?? 'the watch was canceled', 2);
-    if (response.created) {
-      onSuccess();
-      onOpen();
-      if (position.next === 0) position.next = Number(response.header?.revision ?? 0) + 1;
-    }
-    const changes = (response.events ?? []).map(
-      ({ type, kv = {}, prev_kv }): KeyChange => ({
-        type: type === 'DELETE' ? 'delete' : 'put',
-        current: keyValueOf(kv),
-        previous: prev_kv === undefined ? undefined : keyValueOf(prev_kv),
-      }),
-    );
-    const last = changes.at(-1);
-    if (last === undefined) continue;
-    position.next = last.current.modRevision + 1;
-    onChanges(changes);
+    return false;
+  } finally {
+    ended.abort();
   }
-  return false;
+}
+
+function changesOf({ events = [] }: WatchResponse): KeyChange[] {
+  return events.map(({ type, kv = {}, prev_kv }) => ({
+    type: type === 'DELETE' ? 'delete' : 'put',
+    current: keyValueOf(kv),
+    previous: prev_kv === undefined ? undefined : keyValueOf(prev_kv),
+  }));
+}
+
+function lengthOf({ events = [] }: WatchResponse): number {
+  const eventLength = 200;
+  const lengths = events.flatMap(({ kv, prev_kv }) => [kv?.key, kv?.value, prev_kv?.key, prev_kv?.value]);
+  return lengths.reduce((sum, text) => sum + (text?.length ?? 0), events.length * eventLength);
 }
 
 function delay(ms: number, signal: AbortSignal): Promise<void> {

@@ -7,8 +7,8 @@ import {
   type Server,
   type ServerResponse,
 } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { pipeline } from 'node:stream';
+import { type AddressInfo, connect } from 'node:net';
+import { type Duplex, pipeline } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
 type RequestFilter = (path: string, body: string) => boolean;
@@ -43,6 +43,8 @@ export class Front {
   readonly url: string;
   private readonly server: Server;
   private isReachable = true;
+  private passesUpgrades = true;
+  private readonly upgraded = new Set<Duplex>();
   private holding: { readonly matches: RequestFilter; readonly responses: ServerResponse[] } | undefined;
   private interceptions: Interception[] = [];
 
@@ -65,6 +67,14 @@ export class Front {
         interception.done.resolve(runInterceptor(interception.action, () => exchange(options, body), response));
       }
     });
+    server.on('upgrade', (incoming: IncomingMessage, socket: Duplex, head: Buffer) => {
+      const path = incoming.url ?? '/';
+      this.upgraded.add(socket);
+      socket.on('error', () => {}).once('close', () => this.upgraded.delete(socket));
+      if (this.isReachable && this.passesUpgrades && path.startsWith(`${prefix}/`))
+        tunnel(incoming, path.slice(prefix.length), socket, head, target);
+      else socket.end('HTTP/1.1 502 Bad Gateway\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
+    });
   }
 
   /** @param prefix what the proxy removes from the start of each path, for example `/etcd` */
@@ -77,6 +87,12 @@ export class Front {
   /** Closes all connections. The page can connect again at once. */
   disconnect(): void {
     this.server.closeAllConnections();
+    for (const socket of this.upgraded) socket.destroy();
+  }
+
+  /** Rejects new WebSockets, so that the page watches with `fetch`, or passes them again. */
+  setPassesUpgrades(passesUpgrades: boolean): void {
+    this.passesUpgrades = passesUpgrades;
   }
 
   /** Makes all requests fail, or forwards them again. */
@@ -109,7 +125,7 @@ export class Front {
   async close(): Promise<void> {
     await new Promise((resolve) => {
       this.server.close(resolve);
-      this.server.closeAllConnections();
+      this.disconnect();
     });
   }
 }
@@ -130,6 +146,15 @@ function forward(options: RequestOptions, body: Buffer, response: ServerResponse
   // The page ends a watch by closing its request.
   response.on('close', () => outgoing.destroy());
   outgoing.end(body);
+}
+
+function tunnel({ rawHeaders }: IncomingMessage, path: string, socket: Duplex, head: Buffer, target: URL): void {
+  const lines = rawHeaders.map((text, i) => (i % 2 === 0 ? `${text}: ` : `${text}\r\n`));
+  const outgoing = connect(Number(target.port), target.hostname);
+  outgoing.write(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`);
+  outgoing.write(head);
+  pipeline(socket, outgoing, () => {});
+  pipeline(outgoing, socket, () => {});
 }
 
 async function exchange(options: RequestOptions, body: Buffer): Promise<ServerAnswer> {

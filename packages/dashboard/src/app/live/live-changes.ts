@@ -18,7 +18,7 @@ export type WatchState =
   | { readonly status: 'connecting' | 'watching' | 'noLeader' }
   | { readonly status: 'interrupted' | 'failed'; readonly error: unknown };
 
-/** Each watch occupies one of the six HTTP/1 connections that a browser opens to a server. */
+/** A watch that cannot use a WebSocket occupies one of the six HTTP/1 connections that a browser opens to a server. */
 export const watchesMax = 4;
 
 const bytesOf = ({ current, previous }: KeyChange): number =>

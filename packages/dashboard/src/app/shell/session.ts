@@ -8,7 +8,7 @@ import { ClusterMonitor } from '../monitor/cluster-monitor.ts';
 import type { Drafts } from './drafts.ts';
 import { Notices } from './notices.ts';
 
-export type Connection = Pick<GatewayDeps, 'fetch' | 'baseUrl' | 'linkSecret'>;
+export type Connection = Pick<GatewayDeps, 'fetch' | 'sockets' | 'baseUrl' | 'linkSecret'>;
 
 /**
  * Holds all that one user has read or typed on one history of the cluster. The views hold the rest, and the page

@@ -95,6 +95,7 @@ dashboardSuite('editing', {
     });
 
     testPage('Refresh and Edit work if the watch and the editor fail', async ({ page, open, endpoint }) => {
+      await page.routeWebSocket(/watch$/, (socket) => socket.close());
       await page.route(/watch$|code-editor/, (route) => route.abort());
       await open('keys?key=/refreshed');
       await page.getByText('this value may be out of date').waitFor();

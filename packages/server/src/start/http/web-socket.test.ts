@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
+import { protocolsOfHeaders } from '@quorate/api';
 import type { Refusals, SliceScheduler } from '@quorate/base';
 import { longJsonBytes } from '@quorate/gateway';
 import { WebSocket } from 'ws';
@@ -141,4 +142,15 @@ test('an incomplete frame holds memory and waits for more, and a long one takes 
   assert.deepEqual([[...shares], memory.bytes], [['turn parse', 'charge parse true'], 7]);
   client.terminate();
   await until(() => memory.accounts.size === 0);
+});
+
+test('the dashboard sends its headers as subprotocols, but cannot ask for the user of a certificate', async (t) => {
+  const sent = { authorization: 'a.1', 'grpc-metadata-hasleader': 'true', 'quorate-certificate': 'use' };
+  const others = { cookie: 'token=baked', 'user-agent': 'browser' };
+  const { request, client, response, closed } = await open(t, {}, protocolsOfHeaders(sent), others);
+  const { host: _, ...headers } = Object.fromEntries(request.headers.entries());
+  assert.deepEqual(headers, { authorization: 'a.1', 'grpc-metadata-hasleader': 'true', 'user-agent': 'browser' });
+  assert.equal(client.protocol, 'quorate-headers');
+  response.end();
+  assert.equal(await closed, 1005);
 });

@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
+import { certificateHeader, headersOfProtocols, headersProtocol } from '@quorate/api';
 import type { Refusals, SliceScheduler } from '@quorate/base';
 import {
   type HttpHandler,
@@ -39,8 +40,8 @@ export function webSocketUpgrade(
 ): (message: IncomingMessage, socket: Socket, head: Buffer) => void {
   const webSocketServer = new WebSocketServer({
     noServer: true,
-    // The client offers `Bearer` and its token as subprotocols. The server accepts the first one.
-    handleProtocols: (protocols) => (protocols.has(bearer) ? bearer : false),
+    // The other subprotocols of the client are its token or its headers, which the response must not repeat.
+    handleProtocols: (protocols) => [bearer, headersProtocol].find((protocol) => protocols.has(protocol)) ?? false,
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
   });
@@ -143,13 +144,22 @@ function limitFrames(socket: Socket, webSocket: WebSocket, { memory, slices }: M
 
 /**
  * Returns the headers for the call. It uses few headers of the upgrade request. The token is in a cookie, or follows
- * the subprotocol `Bearer`.
+ * the subprotocol `Bearer`. The dashboard sends its token and other headers as subprotocols.
  */
 function headersOf(message: IncomingMessage): RequestHeaders {
   const { host, origin, referer, cookie = '' } = message.headers;
   const headers = new Map<string, string>();
   for (const [name, value] of Object.entries({ host, origin, referer })) {
     if (value !== undefined) headers.set(name, value);
+  }
+  const carried = headersOfProtocols(message.headers['sec-websocket-protocol']);
+  if (carried !== undefined) {
+    // The headers that reveal an HTTP proxy are missing here, so the certificate may be that of a proxy.
+    carried.delete(certificateHeader);
+    const agent = message.headers['user-agent'];
+    if (agent !== undefined) headers.set('user-agent', agent);
+    for (const [name, value] of carried) headers.set(name, value);
+    return { get: (name) => headers.get(name), entries: () => headers };
   }
   const [protocol, offered] = (message.headers['sec-websocket-protocol'] ?? '').split(',').map((part) => part.trim());
   const token = /(?:^|;)\s*token=([^;]*)/.exec(cookie)?.[1] ?? (protocol === bearer ? offered : undefined);
@@ -197,17 +207,23 @@ class WebSocketResponse implements HttpResponse {
 
   private onFrameSent(): void {
     this.unsentFrames--;
-    if (this.ended && this.unsentFrames === 0) this.webSocket.terminate();
+    if (this.ended && this.unsentFrames === 0) this.close();
     if (!this.needsDrain || this.webSocket.bufferedAmount > highWaterBytes / 2) return;
     this.needsDrain = false;
     this.drainCallback();
   }
 
-  /** Closes the connection after the written frames, without a close frame. */
+  /** Closes the connection after the written frames. */
   end(): void {
     if (this.ended) return;
     this.ended = true;
-    if (this.unsentFrames === 0) this.webSocket.terminate();
+    if (this.unsentFrames === 0) this.close();
+  }
+
+  /** etcd sends no close frame. The dashboard gets one, because a browser delays new sockets after a failed one. */
+  private close(): void {
+    if (this.webSocket.protocol === headersProtocol) this.webSocket.close();
+    else this.webSocket.terminate();
   }
 
   onDrain(callback: () => void): void {
