@@ -48,7 +48,7 @@ dashboardSuite('a lost permission', {
           await write(`hidden from ${name}`);
           const shown = viewName === 'Live' ? page.locator('body') : page.locator('.value-pane, dialog');
           await shown.getByText(loss.reason).first().waitFor();
-          const untrue = page.getByText(new RegExp(`hidden from ${name}|may be out of date`));
+          const untrue = page.getByText(new RegExp(`hidden from ${name}|this value may be out of date`));
           assert.deepEqual(await untrue.allTextContents(), []);
         });
       }
