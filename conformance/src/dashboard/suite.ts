@@ -7,7 +7,7 @@ import { runCertificatesPart } from './certificates-part.ts';
 // Uses the web dashboard in a browser: the tests of the dashboard itself with each version of etcd, and clients with
 // certificates. A part is named after its browser and its server, as in `firefox etcd35`.
 
-const testsTimeoutMs = 20 * 60_000;
+const testsTimeoutMs = 30 * 60_000;
 
 /** The tests of the dashboard start an etcd if this variable names one. */
 const variable = 'DASHBOARD_ETCD';

@@ -10,7 +10,12 @@ import { ThemeChoice } from './shell/theme.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {
-  const connection = { fetch: window.fetch.bind(window), sockets: watchSocketsOf(window, pageClock), baseUrl: '../v3/', linkSecret: takeLinkSecret(window) };
+  const connection = {
+    fetch: window.fetch.bind(window),
+    sockets: watchSocketsOf(window, pageClock),
+    baseUrl: '../v3/',
+    linkSecret: takeLinkSecret(window),
+  };
   const router = new Router(window);
   const sessions = new Sessions(connection, router);
   const page = { sessions, router, theme: new ThemeChoice(window) };

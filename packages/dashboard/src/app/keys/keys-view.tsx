@@ -235,12 +235,23 @@ export function KeysView() {
           <ActionButton needs="anyWrite" class="primary" onClick={() => open('create')}>
             Create…
           </ActionButton>
-          <ActionButton needs="anyWrite" onClick={() => open('import')}>Import…</ActionButton>
+          <ActionButton needs="anyWrite" onClick={() => open('import')}>
+            Import…
+          </ActionButton>
           {/* These act on a whole prefix, and not on the results of a search. */}
-          <ActionButton needs={{ read: folderRange(target) }} isLocal disabled={text !== ''} onClick={() => open('export')}>
+          <ActionButton
+            needs={{ read: folderRange(target) }}
+            isLocal
+            disabled={text !== ''}
+            onClick={() => open('export')}
+          >
             Export…
           </ActionButton>
-          <ActionButton needs={{ write: folderRange(target) }} disabled={text !== '' || revision > 0 || typed.revision > 0} onClick={() => open('delete')}>
+          <ActionButton
+            needs={{ write: folderRange(target) }}
+            disabled={text !== '' || revision > 0 || typed.revision > 0}
+            onClick={() => open('delete')}
+          >
             Delete all…
           </ActionButton>
         </div>
