@@ -10,9 +10,9 @@ export function errorsOf(page: Page): readonly string[] {
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
   page.on('console', (message) => {
-    // A response with an error status is a normal answer of the gateway.
-    if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
-      errors.push(message.text());
+    // The browser logs each response with an error status, which is a normal answer of the gateway or a proxy.
+    const isStatus = /^Failed to load resource|^WebSocket .* Unexpected response code/.test(message.text());
+    if (message.type() === 'error' && !isStatus) errors.push(message.text());
   });
   return errors;
 }

@@ -132,9 +132,9 @@ dashboardSuite('the login', {
       const change = { name: 'alice', password: samplePassword };
       await post(endpoint, 'auth/user/changepw', change, await tokenOf(endpoint, 'root'));
       await page.getByRole('button', { name: 'Review the change' }).click();
-      await page.getByRole('button', { name: 'Save' }).click();
       await page.getByText('Your session has expired.').waitFor();
       await signIn(page, 'alice');
+      await page.getByRole('button', { name: 'Save' }).click();
       await page.getByText(/^Saved in revision/).waitFor();
       await page.getByText('typed before the session expired').waitFor();
     });
