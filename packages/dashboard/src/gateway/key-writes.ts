@@ -9,8 +9,8 @@ const hasRevision = (key: ByteString, revision: number) => ({ target: 'MOD', key
 export interface Save {
   readonly key: ByteString;
   readonly value: ByteString;
-  /** The revision that the key must have; 0 for a key that must not exist yet. */
-  readonly baseRevision: number;
+  /** The revision that the key must have; 0 for a key that must not exist yet, and undefined for any. */
+  readonly baseRevision: number | undefined;
   /** Attaches the key to this lease. By default it keeps the lease that it has. */
   readonly lease?: string | undefined;
 }
@@ -21,14 +21,15 @@ export async function saveKey(
   { key, value, baseRevision, lease }: Save,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const leaseFields = lease !== undefined ? { lease } : baseRevision > 0 ? { ignore_lease: true } : {};
-  const success = [{ request_put: { key: btoa(key), value: btoa(value), ...leaseFields } }];
-  const { succeeded, header } = await gateway.call(
-    'kv/txn',
-    { compare: [hasRevision(key, baseRevision)], success },
-    { signal },
-  );
-  return succeeded ? Number(header?.revision ?? 0) : undefined;
+  const put = (fields: object) => [{ request_put: { key: btoa(key), value: btoa(value), ...fields } }];
+  const write = async (compare: object, exists: boolean) => {
+    const success = put(lease === undefined ? { ignore_lease: exists } : { lease });
+    const { succeeded, header } = await gateway.call('kv/txn', { compare: [compare], success }, { signal });
+    return succeeded ? Number(header?.revision ?? 0) : undefined;
+  };
+  if (baseRevision !== undefined) return write(hasRevision(key, baseRevision), baseRevision > 0);
+  // Only a key that exists can keep its lease.
+  return (await write({ ...hasRevision(key, 0), result: 'GREATER' }, true)) ?? write(hasRevision(key, 0), false);
 }
 
 export interface Copy {

@@ -5,14 +5,16 @@ import { createRequire } from 'node:module';
 import type { Page } from 'playwright-core';
 import { assertContrast } from './contrast.ts';
 
+/** Browsers log each response with an error status, and each WebSocket that fails or is closed before it opens. */
+const connectionMessage =
+  /^(Failed to load resource|WebSocket connection to|Firefox can’t establish|The connection to ws:)/;
+
 /** Collects what goes wrong in a page: exceptions, and what the content security policy has refused. */
 export function errorsOf(page: Page): readonly string[] {
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
   page.on('console', (message) => {
-    // The browser logs each response with an error status, which is a normal answer of the gateway or a proxy.
-    const isStatus = /^Failed to load resource|^WebSocket .* Unexpected response code/.test(message.text());
-    if (message.type() === 'error' && !isStatus) errors.push(message.text());
+    if (message.type() === 'error' && !connectionMessage.test(message.text())) errors.push(message.text());
   });
   return errors;
 }

@@ -94,7 +94,11 @@ export const keyActions: Readonly<Record<string, WriteAction>> = {
     await click(page, 'Delete all…');
     await confirm(page, `${name}/`);
     const interfere = () => put(endpoint, `${name}/b`, 'theirs');
-    return { ...keyWrite(endpoint, `${name}/a`, 'Delete 1 key', undefined), interfere, conflict: /2 keys start with/ };
+    return {
+      ...keyWrite(endpoint, `${name}/a`, 'Delete 1 key', undefined),
+      interfere,
+      conflict: /This deletes 2 keys/,
+    };
   },
   async Import({ page, open, endpoint }, name) {
     await open('keys');

@@ -42,7 +42,8 @@ function summarize({ view, findings }: Examination): Summary {
 /** Tells whether the cluster is healthy, and how many failures it tolerates. */
 export function Health({ examination }: { readonly examination: Examination }) {
   const { gateway, monitor } = useDashboard();
-  const isOutdated = gateway.service.value === 'none' || monitor.hasLostOwnMember.value;
+  if (monitor.hasLostOwnMember.value) return null;
+  const isOutdated = gateway.service.value === 'none';
   const { level, title, text } = isOutdated
     ? unknown('Below is the last state that the page has read.')
     : summarize(examination);

@@ -146,7 +146,7 @@ dashboardSuite('changes of three members', {
           await page.getByRole('link', { name: new RegExp(`^${leader.name}`) }).waitFor();
           assert.doesNotMatch(
             (await page.locator('main').textContent()) ?? '',
-            /cluster is down|has no (quorum|leader)/,
+            /cluster is down|has no (quorum|leader)|Unreachable/,
           );
         } finally {
           await served?.stop();

@@ -75,7 +75,7 @@ function removal({ gateway, monitor, examination, member, ID }: Target, members:
         <p>This removes the member from the cluster. It stops, and its data cannot be used again.</p>
         {working < quorumOf(voters) && (
           <p class="message warning">
-            The cluster would lose its quorum: it would need {quorumOf(voters)} voters, and have {working} that work.
+            The cluster would lose its quorum: it would need {quorumOf(voters)} working voters, but have only {working}.
           </p>
         )}
         {servesPage && <p class="message warning">This page calls only this member, so the page stops working too.</p>}

@@ -125,12 +125,14 @@ function MemberCard({ onOpen, ...props }: MemberProps & { readonly onOpen: (acti
 
 export function Members({ examination }: { readonly examination: Examination }) {
   const { monitor } = useDashboard();
+  // A removed member reports all its former peers as lost.
+  const shown = monitor.hasLostOwnMember.value ? [] : examination.view.members;
   // The dialog outlasts the card of a removed member.
   const [open, setOpen] = useState<{ readonly action: MemberAction; readonly member: ViewedMember }>();
   return (
     <>
       <ul class="members" aria-label="Members">
-        {examination.view.members.map((member) => (
+        {shown.map((member) => (
           <MemberCard
             key={member.id}
             member={member}

@@ -14,10 +14,15 @@ const listenUrlOf = (url: string): string =>
 
 /** Returns the host of a peer URL with the scheme and the port at which the other members serve their clients. */
 export function clientUrlFor(peerUrl: string, others: readonly Member[]): string {
-  const host = URL.parse(peerUrl)?.hostname;
-  if (!host) return '';
-  const model = URL.parse(others.flatMap(({ clientURLs = [] }) => clientURLs)[0] ?? '');
-  return `${model?.protocol ?? 'http:'}//${host}:${model?.port || 2379}`;
+  const peer = URL.parse(peerUrl);
+  if (!peer?.hostname) return '';
+  const { protocol = 'http:', port = '' } =
+    URL.parse(others.flatMap(({ clientURLs = [] }) => clientURLs)[0] ?? '') ?? {};
+  const isShared = others.some(({ peerURLs = [] }) =>
+    peerURLs.some((url) => URL.parse(url)?.hostname === peer.hostname),
+  );
+  // Members on one host need different ports. The usual client port is one below the peer port.
+  return `${protocol}//${peer.hostname}:${isShared ? Number(peer.port) - 1 : port || 2379}`;
 }
 
 /** @param others the members before the new one was added */

@@ -1,12 +1,11 @@
-import { useState } from 'preact/hooks';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
 import { deletePrefix } from '../../gateway/key-writes.ts';
 import { countKeys, type KeyCount } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
-import { Checkbox } from '../shell/fields.tsx';
 import { formatCount } from '../shell/format.ts';
 import { KeyName } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import { impossible, type Question, type Subject } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 import { conflict } from '../write/write-flow.ts';
@@ -14,11 +13,10 @@ import { conflict } from '../write/write-flow.ts';
 /** Counts the keys with a prefix, and deletes them unless other keys have come since then. */
 export function DeleteFolderDialog({ prefix, ...callbacks }: DialogCallbacks & { readonly prefix: ByteString }) {
   const { gateway } = useDashboard();
-  const [isUnconditional, setUnconditional] = useState(false);
+  const [isUnconditional, override] = useOverride('Also delete the keys that are created from now on');
   const subject: Subject<KeyCount> = {
     read: (signal) => countKeys(gateway, prefix, signal),
-    // The transaction notices new keys. Fewer keys need no new question.
-    identify: ({ count }) => count > 0,
+    identify: ({ count }) => count,
     changeText: 'Keys with this prefix have been created meanwhile. The page has counted them again.',
   };
   const ask = ({ count, revision }: KeyCount, hasChanged: boolean): Question => {
@@ -26,22 +24,22 @@ export function DeleteFolderDialog({ prefix, ...callbacks }: DialogCallbacks & {
     return {
       action: `Delete ${formatCount(count, 'key')}`,
       isDangerous: true,
-      isUnconditional,
+      isAtomic: true,
       confirmation: prefix === '' ? 'all keys' : displayName(prefix),
       content: (
         <>
           <p>
-            {formatCount(count, 'key')} {count === 1 ? 'starts' : 'start'} with{' '}
-            {prefix === '' ? 'any text' : <KeyName value={prefix} />}. This deletes {count === 1 ? 'it' : 'all of them'}{' '}
-            for all clients.
+            This deletes {formatCount(count, 'key')} for all clients:{' '}
+            {prefix === '' ? (
+              'all keys of the cluster'
+            ) : (
+              <>
+                all keys with the prefix <KeyName value={prefix} />
+              </>
+            )}
+            .
           </p>
-          {hasChanged && (
-            <Checkbox
-              label="Also delete the keys that are created until then"
-              checked={isUnconditional}
-              onChange={setUnconditional}
-            />
-          )}
+          {hasChanged && override}
         </>
       ),
       async write(signal) {

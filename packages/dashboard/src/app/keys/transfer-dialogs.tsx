@@ -9,6 +9,7 @@ import { formatCount, formatNumber } from '../shell/format.ts';
 import { ErrorMessage, useLoad } from '../shell/load.tsx';
 import { saveFile } from '../shell/save-file.ts';
 import { KeyName, Line } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import { noSubject, type Question } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 import type { ImportSource, Preview } from './transfer.ts';
@@ -143,23 +144,30 @@ export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
   const edit = (change: Partial<ImportInputs>) => setInputs((last) => ({ ...last, ...change, edits: last.edits + 1 }));
   const { state, checked, plan } = usePreview(inputs);
   const [written, setWritten] = useState<string>();
+  const [hasConflict, setConflict] = useState(false);
+  const [isUnconditional, override] = useOverride('Import even if keys change again');
   const write = async (signal: AbortSignal) => {
     if (plan === undefined) return undefined;
-    const { previewImport, startImport } = await import('./transfer.ts');
+    const { ImportConflict, previewImport, startImport } = await import('./transfer.ts');
     setWritten(undefined);
     const checkedAgain = await previewImport(gateway, plan.source, { signal, onProgress() {} }).catch(
       (error: unknown) => {
         throw new Error(`Nothing was written. ${isAbort(error) ? 'You have stopped the import.' : explain(error)}`);
       },
     );
-    if (checkedAgain.checksum !== plan.preview.checksum) {
+    if (!isUnconditional && checkedAgain.checksum !== plan.preview.checksum) {
+      setConflict(true);
       edit({});
       throw new Error('Keys have changed since the preview, so nothing was written. Check the new preview.');
     }
     const onProgress = (count: number) => setWritten(`${formatCount(count, 'key')} written`);
-    const { importer, done } = startImport(gateway, plan.source, checkedAgain.revision, { signal, onProgress });
+    const { importer, done } = startImport(gateway, plan.source, isUnconditional ? undefined : checkedAgain.revision, {
+      signal,
+      onProgress,
+    });
     await done.catch((error: unknown) => {
       const { writtenKeys, unconfirmedKeys } = importer;
+      if (error instanceof ImportConflict) setConflict(true);
       const unknown =
         unconfirmedKeys > 0 && isOutcomeUnknown(error) ? `, and possibly ${formatNumber(unconfirmedKeys)} more` : '';
       setWritten(`The import has stopped: ${formatCount(writtenKeys, 'key')} written${unknown}`);
@@ -202,6 +210,7 @@ export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
       {state.status === 'loading' && inputs.file && <p role="status">{formatCount(checked, 'key')} checked</p>}
       {state.status === 'failed' && <ErrorMessage error={state.error} onRetry={() => edit({})} />}
       {plan !== undefined && <PreviewLists {...plan.preview} />}
+      {hasConflict && override}
       {written !== undefined && <p role="status">{written}</p>}
     </WriteDialog>
   );

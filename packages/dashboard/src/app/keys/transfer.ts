@@ -57,11 +57,14 @@ const storedKey = ({ key, value, lease }: KeyValue): StoredKey => ({
 });
 const base64 = (bytes: Uint8Array): string => btoa(fromBytes(bytes));
 
+/** Another client has changed a key of the import since the preview. */
+export class ImportConflict extends Error {}
+
 /** @param confirmedRevision writes fail for keys that others have changed after this revision */
 function clusterOf(
   gateway: Gateway,
   signal: AbortSignal,
-  confirmedRevision = 0,
+  confirmedRevision?: number,
 ): Destination & { readonly firstRevision: () => number } {
   const commit = (success: readonly object[], compare: readonly object[] = []) =>
     gateway.call('kv/txn', { compare, success }, { signal });
@@ -83,6 +86,7 @@ function clusterOf(
       const puts = keys.map(({ key, value, lease }) => ({
         request_put: { key: base64(key), value: base64(value), lease: String(lease) },
       }));
+      if (confirmedRevision === undefined) return void (await commit(puts));
       const commitAfter = (revision: number) =>
         commit(
           puts,
@@ -95,7 +99,7 @@ function clusterOf(
         if (revisions.every((revision) => revision <= confirmedRevision || ownRevisions.has(revision)))
           result = await commitAfter(Number(header?.revision ?? 0));
       }
-      if (!result.succeeded) throw new Error('Keys have changed since the preview. Check the new preview.');
+      if (!result.succeeded) throw new ImportConflict('Keys have changed since the preview. Check the new preview.');
       ownRevisions.add(Number(result.header?.revision ?? 0));
     },
     grant: async (TTL) => BigInt((await gateway.call('lease/grant', { TTL }, { signal })).ID ?? 0),
@@ -186,7 +190,7 @@ export async function previewImport(
 export function startImport(
   gateway: Gateway,
   source: ImportSource,
-  confirmedRevision: number,
+  confirmedRevision: number | undefined,
   { onProgress, signal }: TaskOptions,
 ): { readonly importer: Importer; readonly done: Promise<void> } {
   const onKey = (): void => onProgress(importer.writtenKeys);

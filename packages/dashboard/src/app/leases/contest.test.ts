@@ -19,6 +19,7 @@ test('the key of a lock ends with its own lease, in hex or in decimal', () => {
   assert.equal(contestNameOf('/a/b/ff', '255'), '/a/b');
   assert.equal(contestNameOf('election/a/255', '255'), 'election/a');
   assert.equal(contestNameOf('/ff', '255'), '');
+  assert.equal(contestNameOf('user.rpc/255', '255'), undefined);
   assert.equal(contestNameOf('/a/ff', '254'), undefined);
   assert.equal(contestNameOf('ff', '255'), undefined);
   assert.equal(contestNameOf('/a/0', '0'), undefined);

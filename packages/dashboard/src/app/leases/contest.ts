@@ -25,9 +25,9 @@ export const endingsOf = (lease: string): readonly string[] => [BigInt(lease).to
 /** Returns the name of the lock or the election that a key belongs to, or undefined for other keys. */
 export function contestNameOf(key: ByteString, lease: string): ByteString | undefined {
   const slash = key.lastIndexOf('/');
-  return slash >= 0 && lease !== '0' && endingsOf(lease).includes(key.slice(slash + 1))
-    ? key.slice(0, slash)
-    : undefined;
+  // Service registries use decimal ids too.
+  const endings = endingsOf(lease).slice(0, key.includes('election/') ? 2 : 1);
+  return slash >= 0 && lease !== '0' && endings.includes(key.slice(slash + 1)) ? key.slice(0, slash) : undefined;
 }
 
 /**

@@ -1,11 +1,10 @@
-import { useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { keyRange, missingRight } from '../access/rights.ts';
 import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
-import { Checkbox } from '../shell/fields.tsx';
 import { formatCount, formatId } from '../shell/format.ts';
 import { KeyName } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import { impossible, type Question, type Subject } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 
@@ -35,7 +34,7 @@ function Effect({ keys }: { readonly keys: readonly ByteString[] }) {
 /** @param id the decimal id of the lease */
 export function RevokeDialog({ id, ...callbacks }: DialogCallbacks & { readonly id: string }) {
   const { gateway, rights } = useDashboard();
-  const [isUnconditional, setUnconditional] = useState(false);
+  const [isUnconditional, override] = useOverride('Revoke the lease even if its keys change again');
   const subject: Subject<readonly ByteString[] | undefined> = {
     async read(signal) {
       const { TTL = '0', keys = [] } = await gateway.call('lease/timetolive', { ID: id, keys: true }, { signal });
@@ -56,13 +55,7 @@ export function RevokeDialog({ id, ...callbacks }: DialogCallbacks & { readonly 
       content: (
         <>
           <Effect keys={keys} />
-          {hasChanged && (
-            <Checkbox
-              label="Revoke the lease even if its keys change again"
-              checked={isUnconditional}
-              onChange={setUnconditional}
-            />
-          )}
+          {hasChanged && override}
         </>
       ),
       write: (signal) => gateway.call('lease/revoke', { ID: id }, { signal }),

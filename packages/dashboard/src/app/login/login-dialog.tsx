@@ -1,8 +1,22 @@
 import { useState } from 'preact/hooks';
+import type { Gateway } from '../../gateway/gateway.ts';
 import { ActionDialog, stayOpen, useCloseSignal } from '../shell/action-dialog.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { TextField } from '../shell/fields.tsx';
 import { authenticate, credentialsOf } from './credentials.ts';
+
+function reasonOf({ token, tokenUser }: Gateway): string {
+  if (token === '') return 'This cluster asks for a user. The page keeps the login only until you close it.';
+  const isJwt = credentialsOf(token).user !== '';
+  return [
+    isJwt
+      ? 'Your session has expired, or users or roles have changed, which ends all sessions.'
+      : 'Your session has expired.',
+    tokenUser === ''
+      ? 'The page starts anew after you sign in.'
+      : 'If you sign in as the same user, nothing that you typed is lost.',
+  ].join(' ');
+}
 
 /** Asks for a user and a password, or for a token, when the cluster wants one. */
 export function LoginDialog() {
@@ -25,11 +39,7 @@ export function LoginDialog() {
         return stayOpen;
       }}
     >
-      <p>
-        {gateway.token !== ''
-          ? `Your session has expired. ${gateway.tokenUser === '' ? 'The page starts anew after you sign in.' : 'If you sign in as the same user, nothing that you typed is lost.'}`
-          : 'This cluster asks for a user. The page keeps the login only until you close it.'}
-      </p>
+      <p>{reasonOf(gateway)}</p>
       {withToken ? (
         <TextField label="Token" type="password" value={token} onInput={setToken} autocomplete="off" required />
       ) : (

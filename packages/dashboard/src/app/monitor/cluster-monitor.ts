@@ -1,14 +1,14 @@
 import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import type { Timer } from '@quorate/base';
 import { isFailure, metricsOf } from '@quorate/doctor';
-import { isFailure as failsWith, noResponse } from '../../gateway/errors.ts';
+import { noResponse } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
 import { type Examination, type ExamineOptions, examineCluster, loadOf, responds } from './examine-cluster.ts';
-import { advance, continues, type HistoryMark, markOf } from './history-mark.ts';
+import type { HistoryCheck } from './history-check.ts';
 import { LoadHistory } from './load-history.ts';
 import { MetricsHistory } from './metrics-history.ts';
-import { attempt, type Caller, notAsked, readEndpoint, readLinearizably, responseMs } from './read-endpoint.ts';
+import { attempt, type Caller, notAsked, responseMs } from './read-endpoint.ts';
 
 const intervalMs = 2_000;
 /** The page reports a silent server after `responseMs`, but still accepts its response for this time. */
@@ -37,14 +37,15 @@ export class ClusterMonitor {
   readonly load = new LoadHistory();
   private readonly gateway: Gateway;
   private readonly onOtherHistory: () => void;
-  private mark: HistoryMark | undefined;
+  private readonly history: HistoryCheck;
   private round = new AbortController();
   private timer: Timer | undefined;
   /** The number of views that show the load or the state of all members. */
   private viewers = 0;
 
-  constructor(gateway: Gateway, onOtherHistory: () => void) {
+  constructor(gateway: Gateway, history: HistoryCheck, onOtherHistory: () => void) {
     this.gateway = gateway;
+    this.history = history;
     this.onOtherHistory = onOtherHistory;
   }
 
@@ -98,25 +99,10 @@ export class ClusterMonitor {
     const list = isQuiet ? notAsked : await this.readMembers(caller);
     const historyAfterMs = this.viewers > 0 ? this.load.historyAfterMs : undefined;
     const examination = await examineCluster(caller, { list, previous, isQuiet, historyAfterMs });
-    const isOther = await this.isOtherHistory(caller, examination.source);
+    const isOther = await this.history.isOther(caller, examination.source);
     if (signal.aborted) return;
     if (isOther) this.onOtherHistory();
     else batch(() => this.accept(examination));
-  }
-
-  private async isOtherHistory(caller: Caller, { endpoint, reading }: Examination['source']): Promise<boolean> {
-    if (isFailure(reading)) return false;
-    if (this.mark === undefined || continues(this.mark, markOf(reading))) {
-      this.mark = advance(this.mark, markOf(reading));
-      return false;
-    }
-    if (!reading.hasLeader) return false;
-    // The member may only lag. After a linearizable read, it has all that the cluster had before.
-    const proof = await readLinearizably(caller, endpoint);
-    const { reading: later } = await readEndpoint(caller, endpoint);
-    if (isFailure(later)) return false;
-    const isCurrent = !isFailure(proof) || failsWith(proof.error, 'permission') || later.isLeader;
-    return isCurrent && !continues(this.mark, markOf(later));
   }
 
   /** @throws if the server does not respond */

@@ -77,8 +77,12 @@ function statusFieldsOf({ header = {}, downgradeInfo, ...status }: StatusRespons
   };
 }
 
-export function readLinearizably(caller: Caller, endpoint: number | undefined): Promise<RangeResponse | CallFailure> {
-  const request = { key: btoa('health'), count_only: true };
+export function readLinearizably(
+  caller: Caller,
+  endpoint: number | undefined,
+  key = 'health',
+): Promise<RangeResponse | CallFailure> {
+  const request = { key: btoa(key), count_only: true };
   return attempt(caller, (signal) =>
     caller.gateway.callOnce('kv/range', request, caller.token, { endpoint, signal, requiresLeader: true }),
   );

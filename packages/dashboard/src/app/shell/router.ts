@@ -43,24 +43,32 @@ export function parseRoute(hash: string): Route {
 export class Router {
   readonly route: Signal<Route>;
   private readonly window: Window;
+  /** Each entry of the browser's history has this mark, which changes with the user. */
+  private owner = Math.random();
+  private readonly formerOwners = new Set<unknown>();
 
   constructor(window: Window) {
     this.window = window;
     this.route = signal(parseRoute(window.location.hash));
-    window.addEventListener('hashchange', () => {
-      this.route.value = parseRoute(window.location.hash);
-    });
+    window.history.replaceState(this.owner, '');
+    window.addEventListener('hashchange', () => this.show(this.formerOwners.has(window.history.state)));
+  }
+
+  private show(dropsParameters: boolean): void {
+    const { history, location } = this.window;
+    history.replaceState(this.owner, '', dropsParameters ? formatRoute(parseRoute(location.hash).view) : undefined);
+    this.route.value = parseRoute(location.hash);
   }
 
   go(view: View, parameters: Readonly<Record<string, ByteString | undefined>> = {}): void {
     this.window.location.hash = formatRoute(view, parameters);
   }
 
-  /** Removes all parameters at once, without a new entry in the browser's history. */
+  /** Removes the parameters from the address, and from each earlier address to which the user goes back. */
   clear(): void {
-    const { view } = this.route.peek();
-    this.window.history.replaceState(null, '', formatRoute(view));
-    this.route.value = { view, parameters: {} };
+    this.formerOwners.add(this.owner);
+    this.owner = Math.random();
+    this.show(true);
   }
 
   /** Changes some parameters of the current view; undefined removes one. */

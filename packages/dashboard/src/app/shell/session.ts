@@ -5,6 +5,7 @@ import { KeptChanges } from '../live/kept-changes.ts';
 import type { Credentials } from '../login/credentials.ts';
 import { LoginPrompt } from '../login/login-prompt.ts';
 import { ClusterMonitor } from '../monitor/cluster-monitor.ts';
+import { HistoryCheck } from '../monitor/history-check.ts';
 import type { Drafts } from './drafts.ts';
 import { Notices } from './notices.ts';
 
@@ -29,7 +30,8 @@ export class Session {
     this.gateway.token = token;
     this.gateway.tokenUser = user;
     this.live = new KeptChanges(this.gateway);
-    this.monitor = new ClusterMonitor(this.gateway, onOtherHistory);
+    const history = new HistoryCheck(() => this.rights.peek().readable?.[0]?.key);
+    this.monitor = new ClusterMonitor(this.gateway, history, onOtherHistory);
     this.monitor.start();
   }
 

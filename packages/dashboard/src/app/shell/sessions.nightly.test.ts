@@ -73,8 +73,13 @@ dashboardSuite('a change of the user', {
       await page.getByRole('link', { name: '/draft' }).click();
       await click(page, 'Edit');
       await editor(page).fill('typed by root');
+      await open('access');
       await click(page, 'Sign out');
       await signIn(page, 'root');
+      await page.getByRole('button', { name: 'Sign out' }).waitFor();
+      await page.goBack();
+      await page.getByText('Select a key').waitFor();
+      assert.doesNotMatch(page.url(), /draft/);
       await open('keys?key=/draft');
       await page.getByRole('button', { name: 'Edit' }).waitFor();
       await open('live');

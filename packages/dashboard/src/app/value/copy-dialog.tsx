@@ -6,11 +6,15 @@ import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
 import { KeyName } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import { impossible, type Question } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 import { conflict } from '../write/write-flow.ts';
 import { keySubject } from './key-subject.ts';
 import { LeaseInfo } from './lease-info.tsx';
+
+/** A transaction cannot copy a value, so the page must read the newest value between two changes. */
+const attemptsMax = 20;
 
 interface CopyDialogProps extends DialogCallbacks {
   readonly action: 'Copy' | 'Rename';
@@ -24,19 +28,32 @@ export function CopyDialog({ action, selected, onClose, onDone }: CopyDialogProp
   const target = fromEditedName(name, selected);
   const deletesSource = action === 'Rename';
   const subject = keySubject(gateway, selected);
-  const ask = (source: KeyValue | undefined): Question => {
-    if (source === undefined) return impossible(action, 'This key does not exist any more.');
+  const [isUnconditional, override] = useOverride(`${action} the newest value, even if the key changes again`);
+  const ask = (shown: KeyValue | undefined, hasChanged: boolean): Question => {
+    if (shown === undefined) return impossible(action, 'This key does not exist any more.');
+    let source = shown;
     return {
       action,
-      content: source.lease !== '0' && (
-        <p>
-          The new key gets the same lease: <LeaseInfo id={source.lease} />.
-        </p>
+      isUnconditional,
+      content: (
+        <>
+          {shown.lease !== '0' && (
+            <p>
+              The new key gets the same lease: <LeaseInfo id={shown.lease} />.
+            </p>
+          )}
+          {hasChanged && override}
+        </>
       ),
       async write(signal) {
-        const result = await copyKey(gateway, { source, target, deletesSource }, signal);
-        if (result === 'targetExists') throw new Error('A key with this name exists already. Choose another name.');
-        return result === 'sourceChanged' ? conflict : undefined;
+        for (let attempt = 1; ; attempt++) {
+          const result = await copyKey(gateway, { source, target, deletesSource }, signal);
+          if (result === 'copied') return undefined;
+          if (result === 'targetExists') throw new Error('A key with this name exists already. Choose another name.');
+          const newest = isUnconditional && attempt < attemptsMax ? await subject.read(signal) : undefined;
+          if (newest === undefined) return conflict;
+          source = newest;
+        }
       },
       async isApplied(signal) {
         const { keyValue } = await readKey(gateway, target, 0, signal);

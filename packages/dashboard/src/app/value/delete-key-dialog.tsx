@@ -1,11 +1,10 @@
-import { useState } from 'preact/hooks';
 import { type ByteString, preview } from '../../gateway/bytes.ts';
 import { deleteKey } from '../../gateway/key-writes.ts';
 import type { KeyValue } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
-import { Checkbox } from '../shell/fields.tsx';
 import { KeyName, Line } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import { impossible, type Question } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 import { conflict } from '../write/write-flow.ts';
@@ -15,7 +14,7 @@ const previewBytesMax = 200;
 
 export function DeleteKeyDialog({ selected, ...callbacks }: DialogCallbacks & { readonly selected: ByteString }) {
   const { gateway } = useDashboard();
-  const [isUnconditional, setUnconditional] = useState(false);
+  const [isUnconditional, override] = useOverride('Delete the key even if it changes again');
   const subject = keySubject(gateway, selected);
   const ask = (current: KeyValue | undefined, hasChanged: boolean): Question => {
     if (current === undefined) return impossible('Delete', 'This key does not exist any more.');
@@ -23,17 +22,13 @@ export function DeleteKeyDialog({ selected, ...callbacks }: DialogCallbacks & { 
     return {
       action: 'Delete',
       isDangerous: true,
-      isUnconditional,
+      isAtomic: true,
       content: hasChanged && (
         <>
           <p>
             Its value in revision {current.modRevision} is: <Line text={preview(current.value, previewBytesMax)} />
           </p>
-          <Checkbox
-            label="Delete the key even if it changes again"
-            checked={isUnconditional}
-            onChange={setUnconditional}
-          />
+          {override}
         </>
       ),
       write: async (signal) => (await deleteKey(gateway, selected, baseRevision, signal)) || conflict,

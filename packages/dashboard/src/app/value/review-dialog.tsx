@@ -3,7 +3,9 @@ import { saveKey } from '../../gateway/key-writes.ts';
 import type { KeyValue } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
+import { formatNumber } from '../shell/format.ts';
 import { KeyName } from '../shell/text.tsx';
+import { useOverride } from '../write/override.tsx';
 import type { Question } from '../write/question.ts';
 import { WriteDialog } from '../write/write-dialog.tsx';
 import { conflict } from '../write/write-flow.ts';
@@ -33,7 +35,7 @@ function conflictOf(current: KeyValue | undefined): Pick<Question, 'action' | 'c
     conflictText:
       current === undefined
         ? 'This key has been deleted meanwhile. You can create it again with your value.'
-        : `This key has changed meanwhile, in revision ${current.modRevision}. Below is what your value would change now.`,
+        : `This key has changed meanwhile, in revision ${formatNumber(current.modRevision)}. Below is what your value would change now.`,
   };
 }
 
@@ -43,6 +45,7 @@ export function ReviewDialog({ purpose, change, baseRevision, children, ...callb
   const { gateway } = useDashboard();
   const subject = keySubject(gateway, key);
   const { title, action, cancel } = labels[purpose];
+  const [isUnconditional, override] = useOverride('Save even if the key changes again');
   const ask = (current: KeyValue | undefined, hasChanged: boolean): Question => {
     const { modRevision = 0, lease = '0' } = current ?? {};
     return {
@@ -59,13 +62,19 @@ export function ReviewDialog({ purpose, change, baseRevision, children, ...callb
               This version had a lease, but the key has none now. The saved key will not expire.
             </p>
           )}
+          {hasChanged && override}
           {children}
           <DifferenceView before={current?.value ?? ''} after={value} />
         </>
       ),
+      isAtomic: true,
       async write(signal) {
-        const revision = await saveKey(gateway, { key, value, baseRevision: modRevision }, signal);
-        return revision === undefined ? conflict : `Saved in revision ${revision}`;
+        const revision = await saveKey(
+          gateway,
+          { key, value, baseRevision: isUnconditional ? undefined : modRevision },
+          signal,
+        );
+        return revision === undefined ? conflict : `Saved in revision ${formatNumber(revision)}`;
       },
       async isApplied(signal) {
         const stored = await subject.read(signal);

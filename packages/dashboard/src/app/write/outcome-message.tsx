@@ -13,7 +13,7 @@ function textOf(state: State, changeText: string): string | undefined {
       if (state.reason === 'changed') return changeText;
       return state.reason === 'first'
         ? undefined
-        : 'The page cannot find the change in the cluster. You can send it again.';
+        : 'The page cannot find your change. Either the cluster has not made it, or a later change has replaced it.';
     case 'refused':
       return isAbort(state.error) ? 'You have stopped before the page sent the change.' : explain(state.error);
     case 'unknown':

@@ -55,7 +55,7 @@ dashboardSuite('the dialogs that write', {
         front.intercept(isPut, async () => undefined);
         await click(page, 'Save');
         await click(page, 'Check');
-        await page.getByText('The page cannot find the change').waitFor();
+        await page.getByText('The page cannot find your change').waitFor();
         front.intercept(isPut, (forward) => forward().then(forward));
         await click(page, 'Save');
         await page.getByText('The key has your value').waitFor();
@@ -100,6 +100,42 @@ dashboardSuite('the dialogs that write', {
       await click(page, 'Delete 2 keys');
       await page.getByText('3 keys deleted').waitFor();
     });
+
+    testPage(
+      'a key that keeps changing can be saved, renamed and imported',
+      async ({ page, open, endpoint, front }) => {
+        const change = (key: string, value: string) =>
+          front.intercept(isPut, (forward) => put(endpoint, key, value).then(forward));
+        const override = () => page.getByLabel(/even if/).check();
+        await put(endpoint, '/hot', 'old');
+        await open('keys?key=/hot');
+        await click(page, 'Edit');
+        await page.getByRole('textbox', { name: 'Value' }).fill('mine');
+        await click(page, 'Review the change');
+        for (const value of ['1', '2']) change('/hot', value);
+        await click(page, 'Save');
+        await override();
+        await click(page, 'Save over it');
+        await click(page, 'Rename…');
+        assert.equal((await storedKey(endpoint, '/hot'))?.value, 'mine');
+        await page.getByLabel('New key').fill('/moved');
+        for (const value of ['3', '4']) change('/hot', value);
+        await click(page, 'Rename');
+        await override();
+        await click(page, 'Rename');
+        await page.getByText('The key is renamed').waitFor();
+        assert.equal((await storedKey(endpoint, '/moved'))?.value, '4');
+        await click(page, 'Import…');
+        const buffer = Buffer.from('{"key":"/moved","value":"imported"}');
+        await page.getByLabel('File').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
+        for (const value of ['5', '6']) change('/moved', value);
+        await click(page, 'Import');
+        await override();
+        await click(page, 'Import');
+        await page.getByText('1 key imported').waitFor();
+        assert.equal((await storedKey(endpoint, '/moved'))?.value, 'imported');
+      },
+    );
 
     testPage(
       'Escape keeps the text of a new key, and a failed Create leaves no lease',

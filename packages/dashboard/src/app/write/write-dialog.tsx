@@ -68,6 +68,8 @@ export function WriteDialog<Value>(props: WriteDialogProps<Value>) {
   hasChanged.current ||= state.status === 'asking' && state.reason === 'changed';
   // A confirmation belongs to one question.
   useLayoutEffect(() => void (state.status === 'asking' && setTyped('')), [state]);
+  const conflictNote = useRef<HTMLParagraphElement>(null);
+  useLayoutEffect(() => void (state.status === 'asking' && conflictNote.current?.focus()), [state]);
   const question = 'subject' in state ? ask(state.subject, hasChanged.current) : undefined;
   const confirmation = question?.confirmation && (canBeTyped(question.confirmation) ? question.confirmation : 'yes');
   const isOpen = state.status === 'asking' || state.status === 'refused';
@@ -93,7 +95,7 @@ export function WriteDialog<Value>(props: WriteDialogProps<Value>) {
             </div>
             {state.status === 'reading' && <p class="quiet">Loading…</p>}
             {question?.conflictText && isOpen && (
-              <p class="message warning" role="alert">
+              <p ref={conflictNote} class="message warning" role="alert" tabIndex={-1}>
                 {question.conflictText}
               </p>
             )}

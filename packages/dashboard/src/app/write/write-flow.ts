@@ -19,6 +19,8 @@ export interface Write {
   readonly write: (signal: AbortSignal) => Promise<unknown>;
   /** Reads whether the cluster has the result of the write. */
   readonly isApplied?: (signal: AbortSignal) => Promise<boolean>;
+  /** The cluster checks the condition itself, and `isApplied` is false for the subject. So nothing is read first. */
+  readonly isAtomic?: boolean;
   /** The user has confirmed the write for any state of the subject. */
   readonly isUnconditional?: boolean;
   readonly notice: string;
@@ -99,11 +101,10 @@ export class WriteFlow<Subject, Sent extends Write = Write> {
     const { read, identify } = this.reader;
     let wasApplied: boolean;
     try {
-      // Only writes of keys can carry their condition to the cluster.
-      const current = sent.isUnconditional ? subject : await read(signal);
+      const current = sent.isAtomic || sent.isUnconditional ? subject : await read(signal);
       if (JSON.stringify(identify(current)) !== JSON.stringify(identify(subject)))
         return { status: 'asking', subject: current, reason: 'changed' };
-      wasApplied = (await sent.isApplied?.(signal)) === true;
+      wasApplied = !sent.isAtomic && (await sent.isApplied?.(signal)) === true;
     } catch (error) {
       return { status: 'refused', subject, error };
     }
