@@ -9,10 +9,10 @@ import { LiveView } from './live/live-view.tsx';
 import { LoadView } from './load/load-view.tsx';
 import { LinkNeeded } from './login/link-needed.tsx';
 import { LoginDialog } from './login/login-dialog.tsx';
+import { formatRoute, type View, views } from './session/router.ts';
 import { useDashboard } from './shell/context.ts';
 import { NoticeArea } from './shell/notice-area.tsx';
 import { OutageBanner } from './shell/outage-banner.tsx';
-import { formatRoute, type View, views } from './shell/router.ts';
 import { ThemeSelect } from './shell/theme-select.tsx';
 
 const pages: Readonly<Record<View, { readonly title: string; readonly Content: FunctionComponent }>> = {

@@ -3,9 +3,9 @@ import { pageClock } from '../gateway/page-clock.ts';
 import { watchSocketsOf } from '../gateway/watch-sockets.ts';
 import { App } from './app.tsx';
 import { takeLinkSecret } from './login/link-secret.ts';
+import { Router } from './session/router.ts';
+import { Sessions } from './session/sessions.ts';
 import { DashboardContext } from './shell/context.ts';
-import { Router } from './shell/router.ts';
-import { Sessions } from './shell/sessions.ts';
 import { ThemeChoice } from './shell/theme.ts';
 
 const root = document.getElementById('app');

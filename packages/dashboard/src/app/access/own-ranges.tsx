@@ -1,7 +1,7 @@
 import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
 import type { KeyRange } from '../../gateway/readable-ranges.ts';
+import { formatRoute, type View } from '../session/router.ts';
 import { useDashboard } from '../shell/context.ts';
-import { formatRoute, type View } from '../shell/router.ts';
 import { RangeName } from './range-name.tsx';
 
 /** Returns the longest prefix that all keys of a range have. */

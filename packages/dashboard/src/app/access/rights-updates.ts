@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks';
+import { readRights } from '../session/rights.ts';
 import { useDashboard } from '../shell/context.ts';
-import { readRights } from './rights.ts';
 
 /** Reads the rights of the user again when users or roles change. Without metrics, a change of the view does that. */
 export function useRightsUpdates(): void {

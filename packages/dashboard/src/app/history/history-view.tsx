@@ -2,7 +2,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { isFailure } from '../../gateway/errors.ts';
 import { pageClock } from '../../gateway/page-clock.ts';
-import { keyRange } from '../access/rights.ts';
+import { keyRange } from '../session/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField } from '../shell/fields.tsx';

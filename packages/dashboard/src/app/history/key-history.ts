@@ -3,7 +3,7 @@ import type { ByteString } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { type KeyValue, readKey } from '../../gateway/keys.ts';
 import { type KeyChange, watch } from '../../gateway/watch.ts';
-import { keepNewest } from '../shell/newest.ts';
+import { keepNewest } from '../session/newest.ts';
 
 /** A change of a key with the value that it replaced. */
 export interface Version {

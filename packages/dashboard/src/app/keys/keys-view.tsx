@@ -1,12 +1,12 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type ByteString, fromEditedName, toEditedName } from '../../gateway/bytes.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
-import { folderRange } from '../access/rights.ts';
+import { folderRange } from '../session/rights.ts';
+import { formatRoute } from '../session/router.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatNumber } from '../shell/format.ts';
-import { formatRoute } from '../shell/router.ts';
 import { KeyName } from '../shell/text.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import type { KeyValue } from '../../gateway/keys.ts';
-import { keyRange } from '../access/rights.ts';
 import { HistoryView } from '../history/history-view.tsx';
+import { keyRange } from '../session/rights.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { Facts } from '../shell/facts.tsx';

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
 import { type ByteString, preview } from '../../gateway/bytes.ts';
 import type { KeyValue } from '../../gateway/keys.ts';
+import { formatRoute } from '../session/router.ts';
 import { useDashboard } from '../shell/context.ts';
 import { formatCount, formatId, formatNumber } from '../shell/format.ts';
 import { Loaded } from '../shell/load.tsx';
-import { formatRoute } from '../shell/router.ts';
 import { type Column, Table } from '../shell/table.tsx';
 import { KeyName, Line } from '../shell/text.tsx';
 import { type Contest, queueKeysMax, readContest } from './contest.ts';

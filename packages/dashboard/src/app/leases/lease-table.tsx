@@ -1,9 +1,9 @@
 import type { ByteString } from '../../gateway/bytes.ts';
+import { formatRoute } from '../session/router.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { formatCount, formatId, formatSeconds } from '../shell/format.ts';
 import { Loaded } from '../shell/load.tsx';
-import { formatRoute } from '../shell/router.ts';
 import { type Column, Table } from '../shell/table.tsx';
 import { KeyName } from '../shell/text.tsx';
 import type { LeaseIndex, Matches } from './lease-index.ts';

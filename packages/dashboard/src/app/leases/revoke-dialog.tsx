@@ -1,5 +1,5 @@
 import type { ByteString } from '../../gateway/bytes.ts';
-import { keyRange, missingRight } from '../access/rights.ts';
+import { keyRange, missingRight } from '../session/rights.ts';
 import { useDashboard } from '../shell/context.ts';
 import type { DialogCallbacks } from '../shell/dialog.tsx';
 import { formatCount, formatId } from '../shell/format.ts';

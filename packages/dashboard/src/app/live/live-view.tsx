@@ -2,15 +2,21 @@ import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { displayName, fromText, preview } from '../../gateway/bytes.ts';
 import { isOutage } from '../../gateway/errors.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
+import {
+  type LiveChanges,
+  type TimedChange,
+  type TypeFilter,
+  type WatchState,
+  watchesMax,
+} from '../session/live-changes.ts';
+import { formatRoute } from '../session/router.ts';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatCount } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
-import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
 import { DifferenceView } from '../value/difference-view.tsx';
 import { kubernetesTitle } from '../value/kubernetes.ts';
-import { type LiveChanges, type TimedChange, type TypeFilter, type WatchState, watchesMax } from './live-changes.ts';
 
 const typeFilters: Readonly<Record<TypeFilter, string>> = { all: 'All', put: 'Written', delete: 'Deleted' };
 const previewBytesMax = 200;

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 import type { Gateway } from '../../gateway/gateway.ts';
+import { authenticate, credentialsOf } from '../session/credentials.ts';
 import { ActionDialog, stayOpen, useCloseSignal } from '../shell/action-dialog.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { TextField } from '../shell/fields.tsx';
-import { authenticate, credentialsOf } from './credentials.ts';
 
 function reasonOf({ token, tokenUser }: Gateway): string {
   if (token === '') return 'This cluster asks for a user. The page keeps the login only until you close it.';

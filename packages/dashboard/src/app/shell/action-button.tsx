@@ -1,5 +1,5 @@
 import type { ButtonHTMLAttributes } from 'preact';
-import { missingRight, type Need } from '../access/rights.ts';
+import { missingRight, type Need } from '../session/rights.ts';
 import { useDashboard } from './context.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Router } from './router.ts';
-import type { Session } from './session.ts';
-import type { Sessions } from './sessions.ts';
+import type { Router } from '../session/router.ts';
+import type { Session } from '../session/session.ts';
+import type { Sessions } from '../session/sessions.ts';
 import type { ThemeChoice } from './theme.ts';
 
 /** The objects that live as long as the page. */

@@ -2,9 +2,9 @@ import { type Finding, isFailure } from '@quorate/doctor';
 import { explain } from '../../gateway/errors.ts';
 import { DashboardLink } from '../monitor/dashboard-link.tsx';
 import { type Examination, endpointOf } from '../monitor/examine-cluster.ts';
+import { formatRoute } from '../session/router.ts';
 import { useDashboard } from './context.ts';
 import { formatNumber } from './format.ts';
-import { formatRoute } from './router.ts';
 
 /** Besides the critical findings, every view shows these. */
 const absenceCodes: readonly Finding['code'][] = [

@@ -1,13 +1,13 @@
 import { type Signal, signal } from '@preact/signals';
 import { Gateway, type GatewayDeps } from '../../gateway/gateway.ts';
-import { type Rights, unrestricted } from '../access/rights.ts';
-import { KeptChanges } from '../live/kept-changes.ts';
-import type { Credentials } from '../login/credentials.ts';
-import { LoginPrompt } from '../login/login-prompt.ts';
 import { ClusterMonitor } from '../monitor/cluster-monitor.ts';
 import { HistoryCheck } from '../monitor/history-check.ts';
+import type { Credentials } from './credentials.ts';
 import type { Drafts } from './drafts.ts';
+import { KeptChanges } from './kept-changes.ts';
+import { LoginPrompt } from './login-prompt.ts';
 import { Notices } from './notices.ts';
+import { type Rights, unrestricted } from './rights.ts';
 
 export type Connection = Pick<GatewayDeps, 'fetch' | 'sockets' | 'baseUrl' | 'linkSecret'>;
 

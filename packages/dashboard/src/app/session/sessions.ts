@@ -1,5 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
-import { anonymous, type Credentials } from '../login/credentials.ts';
+import { anonymous, type Credentials } from './credentials.ts';
 import type { Router } from './router.ts';
 import { type Connection, Session } from './session.ts';
 

@@ -5,7 +5,7 @@ import type { Gateway } from '../../gateway/gateway.ts';
 import { countKeys } from '../../gateway/keys.ts';
 import { type KeyRange, rangesWithin, readableRanges } from '../../gateway/readable-ranges.ts';
 import { type KeyChange, watch } from '../../gateway/watch.ts';
-import { keepNewest } from '../shell/newest.ts';
+import { keepNewest } from './newest.ts';
 
 export interface TimedChange extends KeyChange {
   readonly id: number;
