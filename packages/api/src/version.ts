@@ -1,5 +1,5 @@
 /** The server has the behaviour of this etcd release, and reports this version to clients and other members. */
-export const etcdVersion = '3.7.4';
+export const etcdVersion = '3.7.5';
 
 /** The highest cluster version that this release supports. The patch level is always 0. */
 export const clusterVersion = '3.7.0';

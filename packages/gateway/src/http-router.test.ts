@@ -112,7 +112,7 @@ test('pages that depend on the method reject all methods but GET', async () => {
 });
 
 test('the version, metrics and variables are served, and an unknown path is not found', async () => {
-  assert.equal((await get('/version')).body, '{"etcdserver":"3.7.4","etcdcluster":"3.7.0","storage":"unknown"}');
+  assert.equal((await get('/version')).body, '{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"unknown"}');
   assert.equal((await get('/debug/vars')).body, '{\n"a": {},\n"b": [1]\n}\n');
   assert.deepEqual([(await get('/nothing')).status, (await get('/nothing')).body], [404, '404 page not found\n']);
   for (const [accept, zipped] of [

@@ -85,7 +85,7 @@ test('HTTP requests are served on the same port', async () => {
   await using member = await startQuorate({ inMemory: true });
   const url = member.clientUrls[0] as string;
   assert.deepEqual(await (await fetch(`${url}/health`)).json(), { health: 'true', reason: '' });
-  assert.equal(((await (await fetch(`${url}/version`)).json()) as { etcdserver: string }).etcdserver, '3.7.4');
+  assert.equal(((await (await fetch(`${url}/version`)).json()) as { etcdserver: string }).etcdserver, '3.7.5');
   assert.match(await (await fetch(`${url}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
   assert.equal((await fetch(`${url}/nothing`)).status, 404);
 });
