@@ -35,7 +35,9 @@ test('the rules and the panels use only metrics and labels of the reference', ()
   ];
   for (const query of queries) {
     // Beside the names of metrics, only functions, lists of labels and variables have an underscore.
-    const selectors = [...query.replace(/by \(.*?\)|\$\w+/g, '').matchAll(/\b(\w+_\w+)\b(?!\()(\{.*?\})?/g)];
+    const selectors = [
+      ...query.replace(/(?:by|on) \(.*?\)|\$\w+|"\w+"/g, '').matchAll(/\b(\w+_\w+)\b(?!\()(\{.*?\})?/g),
+    ];
     assert.ok(selectors.length > 0, query);
     for (const [, name, matchers = ''] of selectors) {
       assert.ok(labelsOf.has(name), `${name} is not in the reference`);

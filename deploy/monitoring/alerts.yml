@@ -1,10 +1,81 @@
-# Alerts for what etcd's own rules do not cover. Load those rules too: they report lost members, a missing leader, slow
-# syncs and the quota. See docs/operations.md#monitor.
+# All alerts that a cluster of Quorate needs. See docs/operations.md#monitor.
 #
 # A critical alert needs a person now, and a warning can wait for the working day. The annotation `runbook` is the place
 # in the manual that says what to do. The rules work with any job name, but each cluster needs a job or a namespace of
 # its own.
 groups:
+  - name: quorate-availability
+    rules:
+      # A job counts as a cluster for a week after its last metrics. After you remove a cluster on purpose, silence this
+      # alert for that week. Only the name of its job tells of a cluster that Prometheus has never reached.
+      - alert: QuorateClusterDown
+        expr: |
+          (
+            count by (namespace, job) (last_over_time(etcd_server_id[7d]))
+            or count by (namespace, job) (up{job=~"(.*/)?(quorate|etcd|quorate-etcd)"})
+          )
+          unless count by (namespace, job) (etcd_server_has_leader == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The cluster has no leader, or none of its members responds.
+          description: >-
+            Prometheus finds no member of the job {{ $labels.job }} that has a leader. Start the stopped members, and
+            run "quorate ctl doctor".
+          runbook: docs/troubleshooting.md#no-response-or-no-leader
+
+      # The other members report a lost member, so a removed member raises no alert, and a deleted pod raises one.
+      - alert: QuorateMemberDown
+        expr: |
+          count by (namespace, job, Remote) (etcd_network_known_peers == 1)
+          unless count by (namespace, job, Remote) (etcd_network_active_peers == 1)
+          unless count by (namespace, job, Remote) (label_replace(etcd_server_id, "Remote", "$1", "server_id", "(.*)"))
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: A member is down.
+          description: >-
+            No member of the job {{ $labels.job }} is connected to member {{ $labels.Remote }}. Start or replace that
+            member before another one fails. "quorate ctl doctor" gives its name.
+          runbook: docs/recovery.md#replace-a-member
+
+      - alert: QuorateMemberWithoutLeader
+        expr: etcd_server_has_leader == 0 and on (namespace, job) etcd_server_has_leader == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member is cut off from the leader.
+          description: >-
+            {{ $labels.instance }} has no leader although other members have one, so the requests of its clients fail.
+            Check the network between the peer URLs.
+          runbook: docs/troubleshooting.md#no-response-or-no-leader
+
+      - alert: QuorateMemberNotScraped
+        expr: |
+          (last_over_time(etcd_server_id[7d]) and on (namespace, job, instance) up == 0)
+          and on (namespace, job, server_id)
+            label_replace(etcd_network_active_peers == 1, "server_id", "$1", "Remote", "(.*)")
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus gets no metrics from a member that runs.
+          description: >-
+            Member {{ $labels.server_id }} is connected to its peers, but does not respond at {{ $labels.instance }}, so
+            its other alerts cannot fire. The page "Targets" of Prometheus has the reason.
+          runbook: docs/operations.md#monitor
+
+      # A rolling restart of five members stays below this number.
+      - alert: QuorateLeaderChangesOften
+        expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total[15m])) > 7
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: The leader changes often.
+          description: >-
+            The job {{ $labels.job }} has had about {{ $value | printf "%.0f" }} leaders in 15 minutes. Look for a slow
+            member, or raise --election-timeout on all members.
+          runbook: docs/slow-members.md#finding-the-slow-member
+
   - name: quorate-members
     rules:
       - alert: QuorateMemberUnhealthy
@@ -29,6 +100,18 @@ groups:
             less. Repair or replace the disk; a restart does not help.
           runbook: docs/slow-members.md#a-disk-that-hangs
 
+      # A change of a setting by a rolling restart ends within this time.
+      - alert: QuorateSettingsDiffer
+        expr: max by (namespace, job, setting) (quorate_setting_differs) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The members have different settings.
+          description: >-
+            The members of the job {{ $labels.job }} have different values of --{{ $labels.setting }}.
+            "quorate ctl doctor" names the values and their effect.
+          runbook: docs/operations.md#monitor
+
       # Each member reports on all members. A delay of 100 ms misses the default heartbeats.
       - alert: QuorateMemberSlow
         expr: max by (namespace, job, member, cause) (quorate_member_delay_seconds > 0.1 and quorate_member_slow == 1)
@@ -39,6 +122,18 @@ groups:
           description: >-
             Member {{ $labels.member }} delays requests by {{ $value | humanizeDuration }} (cause: {{ $labels.cause }}).
             "quorate ctl doctor" names the member and the remedy.
+          runbook: docs/slow-members.md#finding-the-slow-member
+
+      # This alert also fires if all disks are equally slow.
+      - alert: QuorateDiskSlow
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of a member is slow.
+          description: >-
+            On {{ $labels.instance }}, one sync of the log in a hundred takes {{ $value | humanizeDuration }} or longer.
+            Use a faster disk, or a disk that no other program writes to.
           runbook: docs/slow-members.md#finding-the-slow-member
 
       - alert: QuorateMemberBusy
@@ -133,6 +228,33 @@ groups:
 
   - name: quorate-resources
     rules:
+      # The autopilot does not count the free pages of the file towards the quota.
+      - alert: QuorateDatabaseNearlyFull
+        expr: |
+          (
+            etcd_mvcc_db_total_size_in_use_in_bytes and quorate_autopilot_enabled == 1
+            or etcd_mvcc_db_total_size_in_bytes
+          ) / (etcd_server_quota_backend_bytes > 0) > 0.85
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The database is near its quota.
+          description: >-
+            The database of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its quota. Run
+            "quorate ctl free-space". If that is not enough, delete keys, or raise the quota on all members.
+          runbook: docs/operations.md#free-space
+
+      - alert: QuorateDatabaseFull
+        expr: max by (namespace, job, server_id) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The alarm NOSPACE blocks all puts and new leases.
+          description: >-
+            Member {{ $labels.server_id }} of the job {{ $labels.job }} has reached its quota. "quorate ctl doctor" tells
+            whether to free space or to raise the quota.
+          runbook: docs/operations.md#free-space
+
       - alert: QuorateDiskNearlyFull
         expr: >-
           quorate_disk_available_bytes < quorate_disk_wanted_bytes

@@ -14,10 +14,10 @@ import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
 import type { WatchedSite } from './watched-site.ts';
 
-const on = ({ endpoint }: Machine) => ({ instance: endpoint });
+export const on = ({ endpoint }: Machine) => ({ instance: endpoint });
 
 /** Starts three members without the autopilot, and Prometheus. The first of the returned members leads. */
-async function watchThree(site: WatchedSite, ...flags: readonly string[]): Promise<Three> {
+export async function watchThree(site: WatchedSite, ...flags: readonly string[]): Promise<Three> {
   const machines = await site.addThree(flags);
   await startAll(machines);
   await ctl(
@@ -30,8 +30,11 @@ async function watchThree(site: WatchedSite, ...flags: readonly string[]): Promi
   return machines;
 }
 
+/** These alerts may fire in each scenario that stops a member. */
+export const outages = ['QuorateClusterDown', 'QuorateMemberDown', 'QuorateMemberWithoutLeader'];
+
 /** Returns a step of a light load. */
-const putAt =
+export const putAt =
   (machine: Machine, value = 'value') =>
   async () => {
     await machine.call('KV.Put', { key: Buffer.from('key'), value: Buffer.from(value) });
@@ -55,7 +58,7 @@ const slowMembers: readonly Scenario<WatchedSite>[] = [
       });
       await site.expectEnd('QuorateMemberStalled');
       await site.expectEnd('QuorateMemberUnhealthy');
-      await site.expectNoOthers('QuorateMemberSlow');
+      await site.expectNoOthers('QuorateMemberSlow', 'QuorateDiskSlow');
     },
   },
   {
@@ -66,6 +69,7 @@ const slowMembers: readonly Scenario<WatchedSite>[] = [
       await repeatDuring([putAt(leader)], () =>
         withSlowDisk(follower, 300, async () => {
           await site.expectAlert('QuorateMemberSlow', { member, cause: 'disk' });
+          await site.expectAlert('QuorateDiskSlow', on(follower));
           const median = `histogram_quantile(0.5, rate(etcd_disk_wal_fsync_duration_seconds_bucket[10s]))`;
           const slow = await site.prometheus.query(`${median} > 0.256 < 0.512`);
           assert.deepEqual(
@@ -77,8 +81,7 @@ const slowMembers: readonly Scenario<WatchedSite>[] = [
       );
       await site.expectEnd('QuorateMemberSlow');
       const series = ['To', 'From', 'Remote', 'member', 'server_id'].map((label) => `count({${label}="${member}"})`);
-      const isGone = async () => (await site.prometheus.query(series.join(' or '))).length === 0;
-      await waitUntil('the end of the series of the member', TIMEOUT_MS, isGone, 250);
+      await site.prometheus.whenEmpty(series.join(' or '));
       await site.expectNoOthers();
     },
   },
@@ -132,7 +135,7 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
         mount(first);
         first.start();
       });
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
   {
@@ -145,7 +148,7 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
         rotValue(follower, 'a rotting value');
         follower.start();
       });
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
   {
@@ -164,7 +167,7 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
       await machine.stop();
       await site.expectEnd('QuorateMemberRepaired');
       await site.expectAlert('QuorateMemberRepaired', on(machine), () => machine.start());
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
   {
@@ -197,7 +200,7 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
         writeSync(file, 'rotten', readFileSync(path).indexOf('cold value'));
         closeSync(file);
       });
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
 ];
@@ -278,7 +281,7 @@ const resources: readonly Scenario<WatchedSite>[] = [
       await site.writeCertificate(machine);
       machine.start();
       await site.expectEnd('QuorateCertificateExpired');
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
   {
@@ -325,15 +328,15 @@ const backups: readonly Scenario<WatchedSite>[] = [
       site.prometheus.setJobs({ saver: [next.metricsAddress] });
       await site.expectEnd('QuorateBackupDown');
       await site.expectAlert('QuorateBackupDown', { job: 'saver' }, () => site.prometheus.setJobs({}));
-      await site.expectNoOthers();
+      await site.expectNoOthers(...outages);
     },
   },
   {
     name: 'a backup job has never started',
     async run(site) {
-      await site.startSingle();
+      const machine = await site.startSingle();
       await site.watch();
-      const jobs = { 'quorate-backup': [`127.0.0.1:${await freePort()}`] };
+      const jobs = { members: [machine.endpoint], 'quorate-backup': [`127.0.0.1:${await freePort()}`] };
       await site.expectAlert('QuorateBackupDown', { job: 'quorate-backup' }, () => site.prometheus.setJobs(jobs));
       await site.expectNoOthers();
     },

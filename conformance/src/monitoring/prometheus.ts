@@ -71,6 +71,11 @@ export class Prometheus {
     return (await this.get<{ result: Series[] }>(`query?${new URLSearchParams({ query })}`)).result;
   }
 
+  /** Waits until a query has no result. */
+  whenEmpty(query: string): Promise<void> {
+    return waitUntil(`the end of ${query}`, TIMEOUT_MS, async () => (await this.query(query)).length === 0, 250);
+  }
+
   async alerts(): Promise<Alert[]> {
     return (await this.get<{ alerts: Alert[] }>('alerts')).alerts;
   }

@@ -5,6 +5,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { faultScenarios } from './faults.ts';
 import { runHealthyLoad } from './healthy-load.ts';
+import { outageScenarios } from './outages.ts';
 import { rulesPath } from './prometheus.ts';
 import { WatchedSite } from './watched-site.ts';
 
@@ -22,7 +23,7 @@ export async function runMonitoringSuite(options: Options, report: Report): Prom
   };
   const settings = { options, report, concurrency, newSite: () => new WatchedSite(scratchDir('monitoring'), onFired) };
   await runScenarios(
-    faultScenarios.map((one) => ({ ...one, name: `fault: ${one.name}`, isQuick: true })),
+    [...outageScenarios, ...faultScenarios].map((one) => ({ ...one, name: `fault: ${one.name}`, isQuick: true })),
     settings,
   );
   if ('fault: '.includes(options.filter)) report.verdict('every alert has fired in a fault', [...silent]);
