@@ -43,6 +43,7 @@ export function productionScenarios(page: Page, report: Report): Scenario<Machin
       ),
       scenario(installation, 'a cluster moves from http to https, and root gets a new password', checkMove),
     ]),
+    scenario(debian, 'a cluster with its own CA adopts quorate cert', checkAdoption),
     scenario(npmPackage(26), 'etcd 3.7 works with the same folders, and Quorate replaces it', checkEtcd),
   ];
 }
@@ -81,7 +82,7 @@ async function checkLifecycle(
     const before = await processes();
     await installation.upgrade(machines);
     assert.deepEqual(await processes(), before, 'the installation has restarted a member');
-    await machines.run(page.take('Rolling upgrade'));
+    await machines.run(`${page.take('Change the join token')}\n${page.take('Rolling upgrade')}`);
   });
   await checkBackupFollows(machines, 'after-upgrade');
   await checkKeySurvives(machines, 'before-reboot', () => rebootAll(machines));
@@ -150,18 +151,61 @@ async function checkEtcd(machines: Machines, page: Page): Promise<void> {
   assert.equal(await machines.run('etcdctl37 get /app/a --print-value-only'), '1\n');
 }
 
+async function checkAdoption(machines: Machines, page: Page): Promise<void> {
+  const peerUrl = (name: string) => `https://${machines.machine(name).address}:2380`;
+  await machines.run('mkdir old\nquorate cert --dir=old sign root\nquorate cert --dir=old sign app');
+  for (const [i, name] of names.entries()) {
+    await machines.run(
+      `quorate cert --dir=old sign ${name} ${machines.machine(name).address}\ncp old/ca.crt old/peer-ca.crt`,
+    );
+    await machines.run(`rsync -a --chown=quorate:quorate old/ root@${name}:/etc/etcd/`);
+    const tlsOf = (start: string, ca: string) => [
+      ...[`${start}CERT_FILE=/etc/etcd/${name}.crt`, `${start}KEY_FILE=/etc/etcd/${name}.key`],
+      ...[`${start}TRUSTED_CA_FILE=/etc/etcd/${ca}`, `${start}CLIENT_CERT_AUTH=true`],
+    ];
+    await startWith(machines, name, [
+      ...addressSettings(urls[i] as string, name, peerUrl),
+      ...[...tlsOf('ETCD_', 'ca.crt'), ...tlsOf('ETCD_PEER_', 'peer-ca.crt')],
+    ]);
+  }
+  await machines.ready();
+  const oldClient = (name: string) =>
+    `ETCDCTL_ENDPOINTS=${urls} ETCDCTL_CACERT=old/ca.crt ETCDCTL_CERT=old/${name}.crt ETCDCTL_KEY=old/${name}.key etcdctl37`;
+  const setUpUsers = ['user add root:secret', 'user add app --no-password', 'role add app', 'user grant-role app app'];
+  for (const words of [...setUpUsers, 'role grant-permission app readwrite /app/ --prefix', 'auth enable'])
+    await machines.run(`${oldClient('root')} ${words}`);
+  const heading = 'Adopt `quorate cert`';
+  await machines.run(`${functionsOf(page)}\n${page.take(heading)}\n${ownSetting}\ncat $ETCDCTL_CACERT >>old/ca.crt`);
+  await machines.onMembers(': >/etc/default/quorate');
+  const [copy, trust, restart = ''] = page.take(heading, 1).split('\n');
+  await machines.run(`${copy}\n${trust}`);
+  for (const name of names) {
+    await machines.run(restart.replace('m1 m2 m3', name));
+    await machines.run(`${oldClient('app')} endpoint health\n${oldClient('app')} put /app/${name} 1`);
+  }
+  await machines.run(`${page.inline('add-user NAME').replace('NAME', 'app')}\n${page.take(heading, 2)}`);
+  await checkUsers(machines);
+  await machines.refuse(
+    `ETCDCTL_COMMAND_TIMEOUT=5s ETCDCTL_DIAL_TIMEOUT=5s ${oldClient('app')} get /app/m1`,
+    /deadline exceeded/,
+  );
+}
+
+const addressSettings = (clientUrl: string, name: string, peerUrl: (name: string) => string): string[] => [
+  ...[`ETCD_LISTEN_CLIENT_URLS=${clientUrl}`, `ETCD_ADVERTISE_CLIENT_URLS=${clientUrl}`],
+  ...[`ETCD_LISTEN_PEER_URLS=${peerUrl(name)}`, `ETCD_INITIAL_ADVERTISE_PEER_URLS=${peerUrl(name)}`],
+  `ETCD_INITIAL_CLUSTER=${names.map((each) => `${each}=${peerUrl(each)}`)}`,
+];
+
+const startWith = (machines: Machines, name: string, settings: readonly string[]) =>
+  machines
+    .machine(name)
+    .run('cat >/etc/default/quorate; systemctl start --no-block quorate', { stdin: settings.join('\n') });
+
 async function checkMove(machines: Machines, page: Page, report: Report): Promise<void> {
   const peerUrl = (name: string) => `http://${machines.machine(name).address}:2380`;
-  for (const [i, name] of names.entries()) {
-    const settings = [
-      ...[`ETCD_LISTEN_CLIENT_URLS=${plainUrls[i]}`, `ETCD_ADVERTISE_CLIENT_URLS=${plainUrls[i]}`],
-      ...[`ETCD_LISTEN_PEER_URLS=${peerUrl(name)}`, `ETCD_INITIAL_ADVERTISE_PEER_URLS=${peerUrl(name)}`],
-      `ETCD_INITIAL_CLUSTER=${names.map((each) => `${each}=${peerUrl(each)}`)}`,
-    ];
-    await machines
-      .machine(name)
-      .run('cat >/etc/default/quorate; systemctl start --no-block quorate', { stdin: settings.join('\n') });
-  }
+  for (const [i, name] of names.entries())
+    await startWith(machines, name, addressSettings(plainUrls[i] as string, name, peerUrl));
   await machines.ready();
   const plain = `quorate ctl --endpoints=${plainUrls}`;
   await machines.run(`${plain} put old 1\n${plain} user add root:forgotten\n${plain} auth enable`);

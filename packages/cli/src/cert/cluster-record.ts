@@ -73,6 +73,8 @@ export interface ClusterRecord {
   /** The settings of the members enable authentication when they form the cluster. Missing means false. */
   readonly hasInitialAuth?: boolean;
   readonly joinToken: string;
+  /** The serial numbers of the users are derived from it. Missing means the join token. */
+  readonly serialSecret?: string;
   readonly authorities: Readonly<Record<Port, Authorities>>;
   /** The lists are in DER, because etcd reads no other form, and then in base64. */
   readonly revocationLists: Readonly<Record<Port, string>>;

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { join, posix, win32 } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@quorate/text-formats';
@@ -20,6 +19,7 @@ import { addHolder, requireFree } from './holders.ts';
 import { withRevocationList } from './issue.ts';
 import { parseMember } from './member-address.ts';
 import { requireNewestRecord } from './newest-record.ts';
+import { newJoinToken } from './replace-token.ts';
 import { configFileName } from './settings-files.ts';
 
 const administrator: Holder = { kind: 'user', name: 'root', isAnonymous: false, certificates: [] };
@@ -89,7 +89,7 @@ async function newRecord(
   let record: ClusterRecord = {
     format: 1,
     ...settings,
-    joinToken: randomBytes(32).toString('hex'),
+    joinToken: newJoinToken(),
     authorities: { client: { step: 'finished', signer: client }, peer: { step: 'finished', signer: peer } },
     revocationLists: { client: '', peer: '' },
     holders: [],

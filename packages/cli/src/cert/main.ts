@@ -111,6 +111,12 @@ authentication on, and gives the user no more rights than --prefix, --read-only 
       run: holders('revoke'),
     },
     {
+      name: 'replace-token',
+      summary: 'Gives all members a new join token',
+      argumentProblem: exactArguments(0),
+      run: lazyModule(() => import('./replace-token.ts'))('replaceToken'),
+    },
+    {
       name: 'replace-ca',
       suggestFor: ['rotate', 'rotate-ca'],
       summary: 'Replaces the CAs in three steps without an outage',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '@quorate/client';
@@ -76,13 +76,30 @@ test('a folder from an old backup does not undo a revocation', async (t) => {
   await folder.run('check');
 });
 
+test('a new join token stays, and a folder from before cannot bring the old token back', async (t) => {
+  const { folder, copy, start } = await prepareMember(t);
+  await start();
+  const token = () => readFileSync(folder.path('members/m1/join-token'), 'utf8');
+  const [old, backup] = [token(), scratchDir('backup')];
+  cpSync(folder.root, backup, { recursive: true });
+  await folder.run('replace-token');
+  const replaced = token();
+  await folder.run('renew', '--all');
+  assert.deepEqual([replaced === old, token()], [false, replaced]);
+  copy();
+  await folder.run('check');
+  rmSync(folder.root, { recursive: true });
+  cpSync(backup, folder.root, { recursive: true });
+  await folder.refuse(/running member m1 has a certificate that/, 'renew');
+});
+
 test('a folder from a backup revokes later certificates and users too', async (t) => {
   const { folder, url, copy, start } = await prepareMember(t);
   await start();
   await folder.run('add-user', 'app');
   const [backup, later] = [scratchDir('backup'), scratchDir('later')];
   cpSync(folder.root, backup, { recursive: true });
-  await folder.run('renew', 'app');
+  for (const command of [['replace-token'], ['renew', 'app']]) await folder.run(...command);
   for (const command of ['add-user', 'renew']) await folder.run(command, 'web');
   cpSync(folder.path('users'), later, { recursive: true });
   rmSync(folder.root, { recursive: true });

@@ -6,10 +6,15 @@ import { type ClusterRecord, type Holder, type Port, revokedCertificates, type U
 /** A revocation covers this number of renewals that the record may not know. */
 const unknownRenewalsMax = 32;
 
+export const serialSecretOf = ({ serialSecret, joinToken }: ClusterRecord): string => serialSecret ?? joinToken;
+
 /** @param earlier are the holders that were revoked before this user, whose name they may have had */
-function serialOf({ joinToken }: ClusterRecord, earlier: readonly Holder[], { name }: User, index: number): Buffer {
+function serialOf(record: ClusterRecord, earlier: readonly Holder[], { name }: User, index: number): Buffer {
   const namesakes = earlier.filter((each) => each.name === name).length;
-  return createHmac('sha256', joinToken).update(`serial ${name} ${namesakes} ${index}`).digest().subarray(0, 16);
+  return createHmac('sha256', serialSecretOf(record))
+    .update(`serial ${name} ${namesakes} ${index}`)
+    .digest()
+    .subarray(0, 16);
 }
 
 export const nextSerial = (record: ClusterRecord, user: User): Buffer =>
