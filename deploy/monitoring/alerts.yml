@@ -110,7 +110,7 @@ groups:
           description: >-
             The members of the job {{ $labels.job }} have different values of --{{ $labels.setting }}.
             "quorate ctl doctor" names the values and their effect.
-          runbook: docs/operations.md#monitor
+          runbook: docs/spec/settings.md#reports
 
       # Each member reports on all members. A delay of 100 ms misses the default heartbeats.
       - alert: QuorateMemberSlow
