@@ -82,7 +82,7 @@ export const outageScenarios: readonly Scenario<WatchedSite>[] = [
       const restart = async (...added: readonly string[]) => {
         await member.stop();
         member.flags = [...flags, ...added];
-        await startAll([member]);
+        member.start();
       };
       const labels = { job: 'members', setting: 'quota-backend-bytes' };
       await site.expectAlert('QuorateSettingsDiffer', labels, () => restart('--quota-backend-bytes=100000000'));
