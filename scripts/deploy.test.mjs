@@ -61,3 +61,13 @@ test('a renewal of the certificate keeps an authority from OpenSSL, and has the 
   assert.equal(make(), 1);
   assert.equal(read('ca.crt').fingerprint, authority.fingerprint);
 });
+
+test('the unit that checks the settings has the user, the variables and the access of the unit of the member', () => {
+  const onlyForServing = /^(Type|ExecStart|SyslogIdentifier|NotifyAccess|Restart\w*|Timeout\w*|Limit\w*|Nice|CPU\w*)=/;
+  const settingsOf = (/** @type {string} */ unit) =>
+    /\[Service]\n([^[]*)/
+      .exec(readFileSync(join(deploy, unit), 'utf8'))?.[1]
+      ?.split('\n')
+      .filter((line) => /^\w+=/.test(line) && !onlyForServing.test(line));
+  assert.deepEqual(settingsOf('quorate-check.service'), settingsOf('quorate.service') ?? assert.fail());
+});

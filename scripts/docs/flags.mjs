@@ -6,7 +6,7 @@ import { connectionFlags } from '../../packages/cli/dist/backup/connection-flags
 import { defaultOf } from '../../packages/cli/dist/command-line/flag.js';
 import { variableOf } from '../../packages/cli/dist/ctl/environment.js';
 import { globalFlags } from '../../packages/cli/dist/ctl/global-flags.js';
-import { environmentName } from '../../packages/server/dist/config/environment.js';
+import { environmentName, hasVariable } from '../../packages/server/dist/config/environment.js';
 import { flagSubjects } from '../../packages/server/dist/config/flag-subjects.js';
 import { featureGates, fileOnlySettings } from '../../packages/server/dist/config/flag-table.js';
 import { describeFlag } from '../../packages/server/dist/config/help.js';
@@ -22,7 +22,7 @@ export function memberFlagsPage() {
   const rowOf = (flag) => {
     const key =
       flag.fileKey === '' ? 'not in the file' : flag.fileKey === flag.name ? '' : `file: ${code(flag.fileKey)}`;
-    const variable = flag.name === 'version' ? '' : code(environmentName(flag));
+    const variable = hasVariable(flag) ? code(environmentName(flag)) : '';
     const names = [code(`--${flag.name}`), variable, key].filter(Boolean).join('<br>');
     return [names, flag.kind, code(flag.default), plain(describeFlag(flag))];
   };

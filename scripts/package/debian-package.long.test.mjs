@@ -25,7 +25,11 @@ test('the package has the units, and its command runs its own Node.js', {
 }, () => {
   const { folder, deb } = packStandIn();
   execFileSync('dpkg-deb', ['--extract', deb, folder]);
-  assert.deepEqual(readdirSync(join(folder, 'usr/lib/systemd/system')), ['quorate-backup.service', 'quorate.service']);
+  assert.deepEqual(readdirSync(join(folder, 'usr/lib/systemd/system')), [
+    'quorate-backup.service',
+    'quorate-check.service',
+    'quorate.service',
+  ]);
   for (const command of ['usr/bin/quorate', 'usr/lib/quorate/quorate'])
     assert.match(execFileSync(join(folder, command), ['ctl', 'get'], { encoding: 'utf8' }), /\/ctl\.cjs ctl get\n$/);
 });

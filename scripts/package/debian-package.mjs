@@ -65,7 +65,7 @@ export function packDebian({ dist, node }, licenses, output) {
     writeFileSync(join(folder, to), content);
   };
   copy('deploy/debian', 'DEBIAN');
-  for (const unit of ['quorate.service', 'quorate-backup.service'])
+  for (const unit of ['quorate.service', 'quorate-check.service', 'quorate-backup.service'])
     copy(`deploy/${unit}`, `usr/lib/systemd/system/${unit}`);
   // Only npm uses the types, the CommonJS library and the scripts that start with a Node.js from the PATH.
   const isForNpm = (/** @type {string} */ path) =>

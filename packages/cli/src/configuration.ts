@@ -36,14 +36,20 @@ export interface Configuration {
   readonly logger: ProgramLogger;
 }
 
+type OpenLog = (options: LoggerOptions) => ProgramLogger;
+
 /** The process must end if there is an exit code instead of a configuration. Everything has been reported then. */
 export type ConfigurationOutcome = Configuration | { readonly exitCode: number };
 
-/** Reads the command line, the environment and the configuration file, and logs messages about them. */
+/**
+ * Reads the command line, the environment and the configuration file, and logs messages about them.
+ * @param openLog opens the log that the settings describe
+ */
 export async function readConfiguration(
   args: readonly string[],
   program: Program,
   adviceForCommand: CommandAdvisor,
+  openLog: OpenLog = createLogger,
 ): Promise<ConfigurationOutcome> {
   const reporter = new ErrorReporter(args, program);
   try {
@@ -58,7 +64,7 @@ export async function readConfiguration(
     if (program.stderr.isTTY === true) {
       tellPerson(program, ...ignoredSettings(given, program.env, settings).map((text) => `Warning: ${text}`));
     }
-    return makeConfiguration(given, settings, file, program, reporter);
+    return makeConfiguration(given, settings, file, program, reporter, openLogger(settings, program, openLog));
   } catch (error) {
     const exitCode = await reporter.report(error, adviceForCommand);
     return { exitCode };
@@ -82,8 +88,8 @@ function makeConfiguration(
   file: string,
   program: Program,
   reporter: ErrorReporter,
+  logger: ProgramLogger,
 ): Configuration {
-  const logger = openLogger(settings, program);
   if (file === '') reporter.logger = logger;
   // A person at a terminal has got this warning already.
   else if (!(logger instanceof StartLog)) {
@@ -146,11 +152,11 @@ async function fromFile(given: RawSettings, file: string, program: Program): Pro
   return settings;
 }
 
-function openLogger(settings: RawSettings, program: Program): ProgramLogger {
+function openLogger(settings: RawSettings, program: Program, openLog: OpenLog): ProgramLogger {
   const options = readLogConfig(settings);
   try {
     const readable = readableLog(program, options, settings);
-    const logger = createLogger(readable);
+    const logger = openLog(readable);
     return readable.format === 'terminal' ? new StartLog(logger, !settings.values.has('log-level')) : logger;
   } catch (error) {
     const { path } = error as { path?: string };

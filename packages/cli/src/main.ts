@@ -1,3 +1,4 @@
+import { asksForCheck } from './asks-for-check.ts';
 import { ownArguments } from './command-line/words.ts';
 import { useCompileCache } from './compile-cache.ts';
 import { run } from './run.ts';
@@ -5,5 +6,7 @@ import { applySignalPolicy } from './signal-policy.ts';
 
 // Signals must work before a command serves. Loading a command takes time, and a member may wait for a quorum.
 applySignalPolicy();
-useCompileCache();
-await run(ownArguments());
+const args = ownArguments();
+// A check creates no file.
+if (!asksForCheck(args)) useCompileCache();
+await run(args);

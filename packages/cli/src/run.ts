@@ -1,7 +1,12 @@
+import { asksForCheck } from './asks-for-check.ts';
+import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { ownProgram } from './command-line/own-program.ts';
 import { loadServe } from './load-serve.ts';
 import { etcdName, showAsEtcd } from './process-name.ts';
+
+const adviceForCommand: CommandAdvisor = async (...words) =>
+  (await import('./command-advice.ts')).adviceForCommand(...words);
 
 /** Runs this process with these arguments. */
 export async function run(args: readonly string[]): Promise<void> {
@@ -50,14 +55,12 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
         program.stdout.write((await import('./version-text.ts')).versionText());
         return 0;
       }
+      if (asksForCheck(args)) return (await import('./check-config.ts')).checkConfig(args, program, adviceForCommand);
       const {
         exports: { serve },
         saveCode,
       } = await loadServe();
-      return serve(args, program, {
-        saveCode,
-        adviceForCommand: async (...words) => (await import('./command-advice.ts')).adviceForCommand(...words),
-      });
+      return serve(args, program, { saveCode, adviceForCommand });
     }
   }
 }

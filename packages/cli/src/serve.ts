@@ -1,19 +1,15 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { CodedError, hasCode } from '@quorate/base';
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import { startMember } from 'quorate';
-import type { Explanation } from 'quorate/config';
+import { checkDirectories, explainFailure } from './check-directories.ts';
 import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
-import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
 import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
-import { systemErrorText } from './system-error.ts';
 import { StartLog, warnOfOtherMembers } from './terminal.ts';
 
 export interface ServeDeps {
@@ -31,15 +27,13 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
   const outcome = await readConfiguration(args, program, deps.adviceForCommand);
   if ('exitCode' in outcome) return outcome.exitCode;
   const { logger, settings } = outcome;
-  const image = program.env.QUORATE_IMAGE ? await import('./container-image.ts') : undefined;
-  const config = image?.withHealthListener(outcome.config) ?? outcome.config;
-  const directory = image?.checkVolumes(logger, config) === false ? 1 : await checkDataDir(outcome, program);
-  if (typeof directory === 'number') {
+  const checked = await checkDirectories(outcome, program);
+  if ('exitCode' in checked) {
     await logger.flush();
-    return directory;
+    return checked.exitCode;
   }
-  const ignoresInitialCluster =
-    directory === 'member' && settings.values.has('initial-cluster') && config.autopilot === undefined;
+  const { config, hasMember } = checked;
+  const ignoresInitialCluster = hasMember && settings.values.has('initial-cluster') && config.autopilot === undefined;
   if (logger instanceof StartLog) logger.configured(config);
   // etcd checks the settings twice, so it logs these warnings again.
   logNotes(logger, settings.warnings);
@@ -98,12 +92,6 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
 const removedAdvice = (dataDir: string): string =>
   `${dataDir} belongs to a removed member. To join again, run "quorate recover" with the same flags. It keeps the files.`;
 
-/** A person gets the reason also if the log goes to a file. */
-async function explainFailure(program: Program, error: unknown, explanation?: Explanation): Promise<void> {
-  if (program.stderr.isTTY === true)
-    (await import('./explain-start.ts')).explainStartFailure(program, error, explanation);
-}
-
 /**
  * Limits client connections, so that the member can still open its own files. (With fewer files than it needs, Node.js
  * cannot even load this program.)
@@ -111,49 +99,6 @@ async function explainFailure(program: Program, error: unknown, explanation?: Ex
 function connectionLimit(): { readonly connectionsMax?: number } {
   const filesMax = openFilesMax();
   return filesMax === undefined ? {} : { connectionsMax: Math.max(1, filesMax - reservedFiles) };
-}
-
-/** Logs what the data directory contains. @returns that content, or the exit code if no member can start there */
-async function checkDataDir({ config, logger }: Configuration, program: Program): Promise<'empty' | 'member' | number> {
-  const { dataDir } = config;
-  let kind: ReturnType<typeof dataDirKind>;
-  try {
-    kind = dataDirKind(logger, dataDir);
-  } catch (error) {
-    if (!(logger instanceof StartLog))
-      logger.fatal('failed to list data directory', { dir: dataDir, error: describeError(error) });
-    await explainFailure(program, error, {
-      problem: `failed to list data directory ${dataDir}: ${systemErrorText(error)}`,
-    });
-    return 1;
-  }
-  if (existsSync(join(dataDir, 'snap', 'db'))) {
-    const advice = 'To use that database, set --data-dir to the parent directory.';
-    const database = join(dataDir, 'snap');
-    if (kind === 'empty') {
-      logger.fatal('refused to start empty beside a database', { 'data-dir': dataDir, found: database, advice });
-      return 1;
-    }
-    tellPerson(program, `Warning: the member does not use the database in ${database}. ${advice}`);
-  }
-  const fields = { 'data-dir': dataDir, 'dir-type': kind };
-  switch (kind) {
-    case 'empty':
-      logger.info('Initialize and start etcd server', fields);
-      return kind;
-    case 'member':
-      logger.info('server has already been initialized', fields);
-      return kind;
-    case 'proxy':
-      logger.info('server has already been initialized', fields);
-      logger.fatal('v2 http proxy has already been deprecated in 3.6', { 'dir-type': kind });
-      return 2;
-    case 'broken':
-      logger.fatal('invalid datadir; both member and proxy directories exist', { 'data-dir': dataDir });
-      return 1;
-    default:
-      return kind satisfies never;
-  }
 }
 
 function logStartFailure({ config, logger }: Configuration, error: unknown): void {

@@ -47,6 +47,8 @@ export {
 export type { PeerNetwork } from './replica/peer-network.ts';
 /** @internal */
 export { applyLogToCopy } from './start/apply-log-to-copy.ts';
+/** @internal */
+export { checkMember } from './start/check-member.ts';
 export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 /** @internal */

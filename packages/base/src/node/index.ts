@@ -1,3 +1,4 @@
+export * from './check-writable.ts';
 export * from './digests.ts';
 export * from './loop-turns.ts';
 export { NameResolver, sharedResolver } from './names/name-resolver.ts';

@@ -13,8 +13,11 @@ const conflictMessage =
 
 export const environmentName = (flag: Flag): string => `ETCD_${flag.name.toUpperCase().replaceAll('-', '_')}`;
 
+/** A variable must not replace the start of a member by another action, so these flags have none. */
+export const hasVariable = ({ name }: Flag): boolean => name !== 'version' && name !== 'check-config';
+
 /** The flags sorted by name, the order in which etcd reads their variables. */
-const settableFlags = flags.filter((flag) => flag.name !== 'version').sort((a, b) => (a.name < b.name ? -1 : 1));
+const settableFlags = flags.filter(hasVariable).sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /**
  * Adds the settings from environment variables. The function records each variable in `settings.notes`, even if this

@@ -13,7 +13,7 @@ export interface FlagSubject {
  * it, and a test fails if no subject does.
  */
 const subjectTable: readonly (readonly [topic: string, title: string, names: string])[] = [
-  ['member', 'Member', 'name data-dir wal-dir config-file shutdown-delay feature-gates version'],
+  ['member', 'Member', 'name data-dir wal-dir config-file check-config shutdown-delay feature-gates version'],
   ['addresses', 'Addresses', 'listen-* *advertise-* socket-*'],
   [
     'cluster',

@@ -186,6 +186,7 @@ export const flags: readonly Flag[] = [
   { name: 'force-new-cluster', fileKey: 'force-new-cluster', kind: 'bool', default: 'false', status: 'unsafe', meaning: 'Start a single-member cluster from an existing data directory, and remove all other members' },
   { name: 'unsafe-no-fsync', fileKey: 'unsafe-no-fsync', kind: 'bool', default: 'false', status: 'unsafe', meaning: 'Never sync the log and the database to disk. A power loss can then lose acknowledged writes' },
   { name: 'config-file', fileKey: '', kind: 'string', default: '', status: 'normal', meaning: 'Configuration file in YAML or JSON. If this flag is set, the member ignores other flags and environment variables, and refuses those that restrict access' },
+  { name: 'check-config', fileKey: '', kind: 'bool', default: 'false', status: 'normal', isQuorateOnly: true, meaning: 'Check the settings and the files that they name, and exit without a start. The exit status is 1 if the member could not start' },
   { name: 'version', fileKey: '', kind: 'bool', default: 'false', status: 'normal', meaning: 'Print the version and exit with status 0. The member ignores the variable ETCD_VERSION, and logs a warning if it is set' },
   ...ignoredFlags.map((name): Flag => ({ name, fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' })),
   ...legacyFlags.map(({ effect: _effect, ...flag }): Flag => ({ fileKey: flag.name, default: '', status: 'removed', meaning: '', ...flag })),

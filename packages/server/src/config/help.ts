@@ -50,6 +50,9 @@ export const usageText = `Usage:
   quorate --config-file
     Path to a configuration file. While it is given, other flags and environment variables are ignored.
 
+  quorate --check-config [flags]
+    Check the settings of a member without a start.
+
   quorate ctl --help | quorate utl --help
     Use a running cluster, as etcdctl does; work on the files of a member, as etcdutl does.
 

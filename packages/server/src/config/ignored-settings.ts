@@ -1,5 +1,5 @@
 import { listed, printable } from '@quorate/text-formats';
-import { type Environment, environmentName, refuseUnknownRestriction } from './environment.ts';
+import { type Environment, environmentName, hasVariable, refuseUnknownRestriction } from './environment.ts';
 import { type Flag, flags } from './flag-table.ts';
 import { refuseMisplaced, restrictingFlags } from './misplaced-restrictions.ts';
 import { describeFileKey } from './name-hints.ts';
@@ -25,7 +25,7 @@ export function ignoredSettings(given: RawSettings, environment: Environment, us
 
 /** Returns a sentence about the flags and variables that a configuration file overrides, if there are any. */
 export function replacedByFile(given: RawSettings, environment: Environment, used: RawSettings): string[] {
-  const others = flags.filter(({ name }) => name !== 'config-file' && name !== 'version');
+  const others = flags.filter((flag) => flag.name !== 'config-file' && hasVariable(flag));
   const names = [
     ...others
       .filter(({ name }) => given.values.has(name) && given.values.get(name) !== used.values.get(name))

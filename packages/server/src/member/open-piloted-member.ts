@@ -32,6 +32,14 @@ export function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig)
   return bootstrap(deps, config, () => Member.openOnce(deps, config), pilotFor);
 }
 
+/** Tells whether the flags ask a member without data to found a cluster. */
+export const wantsToFound = ({
+  autopilot,
+  initialCluster,
+  name,
+}: MemberConfig & { readonly autopilot: AutopilotConfig }): boolean =>
+  !autopilot.onlyJoins && autopilot.hasRun !== true && (initialCluster.has(name) || initialCluster.size === 0);
+
 async function makePilot(
   deps: PilotedMemberDeps,
   given: MemberConfig & { readonly autopilot: AutopilotConfig },
@@ -43,22 +51,18 @@ async function makePilot(
   const config = { ...given, autopilot };
   const { name, forceNewCluster } = config;
   const layout = layoutOf(config.dataDir, config.walDir);
-  const wantsToFound =
-    !autopilot.onlyJoins &&
-    autopilot.hasRun !== true &&
-    (config.initialCluster.has(name) || config.initialCluster.size === 0);
   const describeFounder = () => describeNewCluster(deps, config);
   // A mistake in the flags must not look like a wait for the others.
   let flagsError: unknown;
   if (!hasLog(state)) {
     checkInitialCluster(config);
-    if (wantsToFound)
+    if (wantsToFound(config))
       flagsError = await describeFounder().then(
         () => undefined,
         (error: unknown) => error,
       );
   }
-  const isFounder = wantsToFound && flagsError === undefined;
+  const isFounder = wantsToFound(config) && flagsError === undefined;
   const start = new MemberStart(
     { ...deps, checkDatabaseVersion },
     {

@@ -83,13 +83,22 @@ async function nextRequest(deps: InitialAuthDeps, form: EntryForm): Promise<[fie
   return [RequestField.authUserGrantRole, AuthUserGrantRoleRequest.encode({ user: name, role: name })];
 }
 
-async function passwordFields({ rootPassword, passwords }: InitialAuthDeps, form: EntryForm) {
+/** @throws CodedError config/start */
+export async function readValidRootPassword({
+  rootPassword,
+  passwords,
+}: Pick<InitialAuthDeps, 'rootPassword' | 'passwords'>): Promise<string> {
   const password = await rootPassword();
   if (password === '' || passwords.isTooLong(password))
     throw new CodedError('config/start', 'the password in --initial-root-password-file must have 1 to 72 bytes');
+  return password;
+}
+
+async function passwordFields(deps: InitialAuthDeps, form: EntryForm) {
+  const password = await readValidRootPassword(deps);
   // The releases that need the old form do not know hashed passwords either.
   if (form === 'v2') return { password };
-  const hashed = await passwords.hash(password);
+  const hashed = await deps.passwords.hash(password);
   assert(typeof hashed !== 'string', 'no other password waits before the member serves clients');
   return { hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) };
 }

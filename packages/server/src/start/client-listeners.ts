@@ -82,11 +82,7 @@ export class ClientListeners {
     deps.logger.info('configuring client listeners', {
       'listen-client-urls': listenClientUrls.map(({ href }) => href),
     });
-    const shared = listenClientHttpUrls.find((url) => listenClientUrls.some((other) => isSameAddress(url, other)));
-    if (shared !== undefined) {
-      const text = 'cannot bind both --listen-client-urls and --listen-client-http-urls on the same url';
-      throw new CodedError('config/start', `${text} ${shared.href}`);
-    }
+    checkClientAddresses(config);
     const listeners = new ClientListeners(deps, config);
     const traffic: Traffic = listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http';
     const siblings = [...listenClientUrls, ...listenClientHttpUrls];
@@ -213,6 +209,18 @@ export class ClientListeners {
   }
 }
 
+/** @throws CodedError config/start */
+export function checkClientAddresses({ listenClientUrls, listenClientHttpUrls }: MemberConfig): void {
+  const shared = listenClientHttpUrls.find((url) => listenClientUrls.some((other) => isSameAddress(url, other)));
+  if (shared === undefined) return;
+  const text = 'cannot bind both --listen-client-urls and --listen-client-http-urls on the same url';
+  throw new CodedError('config/start', `${text} ${shared.href}`);
+}
+
+/** Returns the addresses that these URLs bind. */
+export const addressesOf = (urls: readonly MemberUrl[]): ListenAddress[] =>
+  groupByAddress(urls).map(([url]) => addressOf(url as MemberUrl));
+
 function isUnix(url: MemberUrl): boolean {
   return url.scheme === 'unix' || url.scheme === 'unixs';
 }
@@ -238,7 +246,7 @@ function isSameAddress(a: MemberUrl, b: MemberUrl): boolean {
   return isUnix(a) === isUnix(b) && a.host === b.host && a.port === b.port && (isUnix(a) || a.port !== 0);
 }
 
-function addressOf(url: MemberUrl): ListenAddress {
+export function addressOf(url: MemberUrl): ListenAddress {
   return isUnix(url) ? { path: url.host } : { host: url.host, port: url.port };
 }
 

@@ -5,15 +5,24 @@ import type { TlsSettings } from '@quorate/tls';
 import { checkCipherSuites, TlsMaterial, tlsConfigError, withSelfSigned } from '@quorate/tls/node';
 import type { MemberConfig } from '../config/config.ts';
 
+interface OpenOptions {
+  /** A missing self-signed certificate is not created, so the result cannot serve. */
+  readonly dryRun?: boolean;
+}
+
 /**
  * Opens the certificates for connections between members. Returns undefined if these do not use TLS. Checks the
  * settings in etcd's order.
  * @throws CodedError tls/config
  */
-export async function openPeerTls(logger: Logger, config: MemberConfig): Promise<TlsMaterial | undefined> {
+export async function openPeerTls(
+  logger: Logger,
+  config: MemberConfig,
+  options: OpenOptions = {},
+): Promise<TlsMaterial | undefined> {
   checkCipherSuites(config.peerTls.cipherSuites);
-  const settings = await withSelfSignedCertificate(logger, config, 'peer', config.peerTls, config.listenPeerUrls);
-  const hasPair = hasCertificate(settings);
+  const settings = await withSelfSignedCertificate(logger, config, 'peer', config.listenPeerUrls, options);
+  const hasPair = settings.autoTls || hasCertificate(settings);
   if (hasPair) logger.info('starting with peer TLS', logFields(settings));
   for (const url of config.listenPeerUrls) {
     if (isSecure(url) && !hasPair) {
@@ -46,10 +55,11 @@ export async function openClientTls(
   config: MemberConfig,
   urls: readonly MemberUrl[],
   metricsUrls: readonly MemberUrl[] = [],
+  options: OpenOptions = {},
 ): Promise<TlsMaterial | undefined> {
   checkCipherSuites(config.clientTls.cipherSuites);
-  const settings = await withSelfSignedCertificate(logger, config, 'client', config.clientTls, urls);
-  const hasPair = hasCertificate(settings);
+  const settings = await withSelfSignedCertificate(logger, config, 'client', urls, options);
+  const hasPair = settings.autoTls || hasCertificate(settings);
   for (const url of urls) {
     if (isSecure(url)) {
       if (hasPair) continue;
@@ -87,9 +97,10 @@ async function withSelfSignedCertificate(
   logger: Logger,
   config: MemberConfig,
   role: 'client' | 'peer',
-  settings: TlsSettings,
   urls: readonly MemberUrl[],
+  options: OpenOptions,
 ): Promise<TlsSettings> {
+  const settings = role === 'peer' ? config.peerTls : config.clientTls;
   if (!settings.autoTls) return settings;
   if (hasCertificate(settings)) {
     logger.warn(`ignoring ${role} auto TLS since certs given`);
@@ -98,6 +109,7 @@ async function withSelfSignedCertificate(
   if (config.inMemory) throw tlsConfigError('certificates that a member makes for itself need a data directory');
   try {
     return await withSelfSigned(logger, settings, {
+      ...options,
       folder: join(config.dataDir, 'fixtures', role),
       hosts: [...new Set(urls.filter(({ scheme }) => !scheme.startsWith('unix')).map(({ host }) => host))],
       validityYears: config.selfSignedValidityYears,

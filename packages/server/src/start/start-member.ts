@@ -1,18 +1,14 @@
-import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk, Refusals } from '@quorate/base';
+import { CleanupStack, Deferred, type Disk, type Logger, MemoryDisk, Refusals } from '@quorate/base';
 import { NameResolver, NodeClock, NodeDisk, NodeRandom, sha1, sha256, sleep, usesV8 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { LineQueue } from '@quorate/telemetry/node';
-import { formatDuration, isSecure, type MemberUrl } from '@quorate/text-formats';
+import { formatDuration } from '@quorate/text-formats';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
-import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
-import { makeTokenProvider } from '../auth/node/make-token-provider.ts';
-import { Passwords } from '../auth/passwords.ts';
 import { hasAnyPort } from '../config/any-port.ts';
 import type { MemberConfig } from '../config/config.ts';
-import { ignoredRestriction } from '../config/ignored-restrictions.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { TracingConfig } from '../config/tracing-config.ts';
@@ -34,14 +30,13 @@ import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cl
 import { HeapGuard } from './heap-guard.ts';
 import { monitorHeap } from './heap-metrics.ts';
 import { makeHttpServices } from './http-services.ts';
-import { readJoinToken } from './join-token.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
 import { openClientTls } from './open-tls.ts';
 import { openPeerServer, type PeerServer } from './peer-server.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
-import { readRootPassword } from './root-password.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
+import { checkRestrictions, checkRetention, clientUrlsOf, readCredentials } from './settings-checks.ts';
 import { logClosing, logConfiguration, logServing } from './start-log.ts';
 import { StartProgress } from './start-progress.ts';
 import { superviseMember } from './supervise-member.ts';
@@ -51,8 +46,7 @@ export type { RunningMember, StartOptions, StopOptions };
 
 /** Starts a member in this process. Resolves when the member serves clients. @throws CodedError, UsageError */
 export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
-  const ignored = ignoredRestriction(given);
-  if (ignored !== undefined) throw new CodedError('tls/config', ignored);
+  checkRestrictions(given);
   const config = withContainerLimit(given);
   const disk = options.disk ?? (await openDisk(config));
   const nextLimitBytes = async () => Math.min(await currentContainerLimitBytes(), given.memoryLimitBytes ?? Infinity);
@@ -92,7 +86,7 @@ async function startOnce(
 /**
  * Opens all parts of the member in etcd's order. The ports are bound first: if one is in use, nothing has been written
  * yet, and early requests of members and clients wait instead of failing. Clients are served when the member knows a
- * leader, and the metrics listeners before that.
+ * leader, and the metrics listeners before that. A step that can reject the settings also belongs in `checkMember`.
  */
 async function openAndServe(
   platform: Platform,
@@ -120,10 +114,7 @@ async function openAndServe(
   const sharesAuthority = peers.excludeClients(tls);
   const certificates = cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
   const clients = cleanup.add(await ClientListeners.open({ ...platform, tls, connectionsMax, memory }, resolvedConfig));
-  if (resolvedConfig.autoCompactionProblem !== '') {
-    const message = `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`;
-    throw new CodedError('config/start', message, { reason: 'config/retention' });
-  }
+  checkRetention(resolvedConfig);
   const audit = resolvedConfig.auditLog === '' ? undefined : openAuditFile(resolvedConfig.auditLog, logger);
   if (audit !== undefined) recorders.add(audit);
   const tracing = await openTracing(platform, resolvedConfig.tracing);
@@ -258,10 +249,6 @@ interface Platform {
   readonly refusals: Refusals;
 }
 
-function clientUrlsOf(config: MemberConfig): readonly MemberUrl[] {
-  return [...config.listenClientUrls, ...config.listenClientHttpUrls];
-}
-
 async function openMember(
   platform: Platform,
   peers: PeerServer,
@@ -269,19 +256,14 @@ async function openMember(
   hooks: Pick<PilotedMemberDeps, 'resolver' | 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
-  const { initialAuth, clientTls, listenClientUrls } = config;
-  const acceptsCertificates = clientTls.clientCertAuth && listenClientUrls.some(isSecure);
   return openPilotedMember(
     {
       ...platform,
       ...hooks,
       random,
-      tokens: makeTokenProvider({ ...platform, random }, config.authToken, config.authTokenTtlSeconds),
-      passwords: new Passwords(makeBcryptHashing(config.bcryptCost, platform.logger)),
-      initialRootPassword: initialAuth && (() => readRootPassword(initialAuth.passwordFile, acceptsCertificates)),
+      ...(await readCredentials({ ...platform, random }, config)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
-      joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
       serveWaiting: (source) => peers.serveWaiting(source),
       sha1,
       sha256,

@@ -89,7 +89,8 @@ async function createLocked(disk: Disk, path: string, request: LockRequest): Pro
   }
 }
 
-async function isLogLocked(disk: Disk, directory: string): Promise<boolean> {
+/** Tells whether a member or etcd has the log in this directory open. */
+export async function isLogLocked(disk: Disk, directory: string): Promise<boolean> {
   if (!(await disk.exists(directory))) return false;
   const last = (await disk.list(directory)).findLast((name) => name.endsWith('.wal'));
   if (last === undefined) return false;

@@ -1,5 +1,5 @@
 export * from './data-directory.ts';
-export type { DirectoryUse, LockWait } from './directory-lock.ts';
+export { type DirectoryUse, isLogLocked, type LockWait } from './directory-lock.ts';
 export * from './instance.ts';
 export * from './instance-file.ts';
 export * from './layout.ts';

@@ -159,19 +159,7 @@ export class Wal {
     const { disk } = deps;
     const { directory } = options;
     if (await walExists(deps, directory)) throw new CodedError('disk/exists', `${directory}: file already exists`);
-    const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
-    const foreign = names.find(
-      (name) =>
-        name !== instanceFileName &&
-        !isInnerCopy(name) &&
-        !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
-    );
-    if (foreign !== undefined) {
-      throw new CodedError(
-        'disk/exists',
-        `${directory} contains ${foreign}: the log needs an empty directory of its own`,
-      );
-    }
+    const names = await checkWalDirectory(disk, directory);
     // An existing directory may be a mount point or a link, so it stays, and with it the files that were set aside.
     const stays = await disk.exists(directory);
     for (const name of names)
@@ -521,4 +509,26 @@ async function makeDurable({ disk }: WalDeps, directory: string, files: readonly
   for (const file of files) await file.datasync();
   await disk.syncDirectory(directory);
   await disk.syncDirectory(parentOf(disk, directory));
+}
+
+/**
+ * Checks that a new log may use a directory.
+ * @returns the names of the leftovers in the directory
+ * @throws CodedError disk/exists when the directory has files that the log would have to delete
+ */
+export async function checkWalDirectory(disk: WalDeps['disk'], directory: string): Promise<string[]> {
+  const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
+  const foreign = names.find(
+    (name) =>
+      name !== instanceFileName &&
+      !isInnerCopy(name) &&
+      !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
+  );
+  if (foreign !== undefined) {
+    throw new CodedError(
+      'disk/exists',
+      `${directory} contains ${foreign}: the log needs an empty directory of its own`,
+    );
+  }
+  return names;
 }

@@ -24,11 +24,16 @@ const header = [
   '',
 ].join('\n');
 
-/** Opens the journal of systemd with its stream protocol, because Node has no datagram sockets for paths. */
-export function openJournal(path = journalSocket): LogOutput {
+/** @throws Error if the machine has no journal */
+export function checkJournal(path = journalSocket): void {
   if (!existsSync(path)) {
     throw new Error(`can't find journal (dial unixgram ${etcdJournalSocket}: connect: no such file or directory)`);
   }
+}
+
+/** Opens the journal of systemd with its stream protocol, because Node has no datagram sockets for paths. */
+export function openJournal(path = journalSocket): LogOutput {
+  checkJournal(path);
   const queue = new LineQueue(new JournalStream(path), {
     queuedBytesMax,
     gapLine: (lines) => `<${priorities.warn}>${lines} lines are missing: the journal did not take them\n`,

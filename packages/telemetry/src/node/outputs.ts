@@ -1,9 +1,9 @@
 import { fstatSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { attempt } from '@quorate/base';
-import { tolerateClosedStderr } from '@quorate/base/node';
+import { checkWritableFile, tolerateClosedStderr } from '@quorate/base/node';
 import { openStandardStream } from './descriptor.ts';
-import { openJournal } from './journal.ts';
+import { checkJournal, openJournal } from './journal.ts';
 import { LineQueue, type LineQueueOptions } from './line-queue.ts';
 import { LogFile } from './log-file.ts';
 import { type LogOutput, type LogRotation, queuedBytesMax } from './log-output.ts';
@@ -39,6 +39,19 @@ export function openBackgroundOutput(name: string, options: LineQueueOptions): L
   const queue = new LineQueue({ background }, options);
   queue.stopBlocking();
   return queue;
+}
+
+/**
+ * Checks an output without opening or creating it. Only the main log knows the names `default` and `systemd/journal`.
+ * @throws the error that opening the output would throw
+ */
+export function checkOutput(
+  name: string,
+  { isMainLog = false, rotation }: { readonly isMainLog?: boolean; readonly rotation?: LogRotation | undefined } = {},
+): void {
+  if ((isMainLog && name === 'default') || standardStreamOf(name) !== undefined) return;
+  if (isMainLog && name === 'systemd/journal') checkJournal();
+  else checkWritableFile(name, rotation !== undefined);
 }
 
 /**

@@ -4,6 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Logger } from '@quorate/base';
+import { checkWritableFolder } from '@quorate/base/node';
 import type { TlsSettings } from '../tls-settings.ts';
 import { writeCertificate } from './certificate-writer.ts';
 import { tlsConfigError } from './problems.ts';
@@ -18,6 +19,8 @@ export interface SelfSignedOptions {
   /** The host names and addresses for which the certificate is valid. */
   readonly hosts: readonly string[];
   readonly validityYears: number;
+  /** Missing files are not created, and the result then has empty paths. */
+  readonly dryRun?: boolean;
 }
 
 const yearMs = 365 * 86_400_000;
@@ -35,9 +38,13 @@ export async function selfSignedFiles(logger: Logger, options: SelfSignedOptions
     logger.warn('cannot generate cert', { error: error.message });
     throw error;
   }
-  await mkdir(folder, { recursive: true, mode: folderMode });
   const files = { certFile: resolve(join(folder, 'cert.pem')), keyFile: resolve(join(folder, 'key.pem')) };
   if (existsSync(files.certFile) && existsSync(files.keyFile)) return files;
+  if (options.dryRun === true) {
+    checkWritableFolder(folder);
+    return { certFile: '', keyFile: '' };
+  }
+  await mkdir(folder, { recursive: true, mode: folderMode });
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   logger.warn('automatically generate certificates', {

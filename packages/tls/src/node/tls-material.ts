@@ -159,6 +159,12 @@ export class TlsMaterial {
     return file && ownerOf(new X509Certificate(normalizeCertificates(file.content)));
   }
 
+  /** Tells whether the certificate for incoming connections has this host name or address. */
+  isValidFor(host: string): boolean {
+    const [file] = this.contents.certificates;
+    return file !== undefined && isValidFor(new X509Certificate(normalizeCertificates(file.content)), host);
+  }
+
   /** Returns the certificates and authorities that were read last. */
   listCertificates(nowMs: number): InventoryEntry[] {
     return this.inventory.list(this.contents, nowMs);

@@ -1,4 +1,4 @@
-export { bindServer, type ListenAddress, type Listener } from './bind-server.ts';
+export { bindServer, type ListenAddress, type Listener, probeAddresses } from './bind-server.ts';
 export { createGrpcClient, type GrpcClientNodeDeps, type GrpcClientNodeSettings } from './create-grpc-client.ts';
 export { createHttpServer, type HttpServer, type HttpServerSettings } from './create-http-server.ts';
 export { gunzip } from './gunzip.ts';
