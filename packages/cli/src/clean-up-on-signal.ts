@@ -1,4 +1,5 @@
 import { exitCodes } from './command-line/command.ts';
+import { noteSignal } from './npm-shell.ts';
 import { endingSignals, endOnSignals, exitAtOnce } from './signal-policy.ts';
 
 /**
@@ -11,6 +12,7 @@ export function cleanUpOnSignal(cleanUp: () => void | Promise<void>): () => void
     endOnSignals();
   };
   const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
+    noteSignal();
     stopListening();
     await cleanUp();
     process.kill(process.pid, signal);

@@ -1,6 +1,7 @@
 /* What signals do to each command (docs/spec/start.md#signals). The defaults of Node.js differ from those of Go. */
 import { createRequire } from 'node:module';
 import { isatty } from 'node:tty';
+import { endWithNpmShell, noteSignal } from './npm-shell.ts';
 
 /** The signals that ask a program to stop. */
 export const endingSignals = ['SIGINT', 'SIGTERM'] as const;
@@ -34,6 +35,7 @@ export function endsAtHangUp(): boolean {
 export function applySignalPolicy(): void {
   ignoreSignals();
   endOnSignals();
+  endWithNpmShell();
   if (process.pid !== 1) return;
   process.on('SIGQUIT', exitAtOnce);
   if (endsAtHangUp()) process.on('SIGHUP', exitAtOnce);
@@ -45,7 +47,7 @@ export function ignoreSignals(): void {
   const mayProfile = mayDebug || hasNodeOption(profilerOptions, process);
   const isNeeded = (signal: string) => (signal === 'SIGUSR1' && mayDebug) || (signal === 'SIGPROF' && mayProfile);
   for (const signal of ignoredSignals) if (!isNeeded(signal)) process.on(signal, () => {});
-  if (!endsAtHangUp()) process.on('SIGHUP', () => {});
+  if (!endsAtHangUp()) process.on('SIGHUP', noteSignal);
   if (!mayDebug && !process.execArgv.includes('--disable-sigusr1')) setTimeout(closeDebugger, debuggerCheckMs).unref();
 }
 

@@ -1,5 +1,6 @@
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import { describeError } from './describe-error.ts';
+import { noteSignal } from './npm-shell.ts';
 import { endingSignals, endOnSignals, logIgnoredHangUps } from './signal-policy.ts';
 
 interface Stoppable {
@@ -12,6 +13,7 @@ interface Stoppable {
  */
 export function stopOnSignals(member: Stoppable, logger: ProgramLogger, exitsWithZero = false): void {
   const stop = (signal: NodeJS.Signals) => {
+    noteSignal();
     for (const one of endingSignals) process.removeAllListeners(one);
     endOnSignals();
     logger.info('received signal; shutting down', { signal: signal === 'SIGTERM' ? 'terminated' : 'interrupt' });

@@ -3,6 +3,7 @@ import { services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { noteSignal } from '../../npm-shell.ts';
 import { endingSignals } from '../../signal-policy.ts';
 import { rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
@@ -15,7 +16,10 @@ function endingSignal(): AbortSignal {
   const controller = new AbortController();
   for (const name of endingSignals) {
     process.removeAllListeners(name);
-    process.on(name, () => controller.abort(new ExitError(exitCodes.failure, 'context canceled')));
+    process.on(name, () => {
+      noteSignal();
+      controller.abort(new ExitError(exitCodes.failure, 'context canceled'));
+    });
   }
   return controller.signal;
 }
