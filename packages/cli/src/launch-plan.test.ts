@@ -82,3 +82,16 @@ test('SIGUSR1 is disabled, unless the operator wants the debugger', () => {
   for (const name of ['NODE_OPTIONS', 'QUORATE_NODE_OPTIONS']) assert.ok(!isDisabled({ [name]: '--inspect-port=0' }));
   assert.ok(isDisabled({ NODE_OPTIONS: '--inspect-publish-uid=http' }));
 });
+
+test('Node.js starts with the plan beside a size for the whole heap', async () => {
+  const cases = [
+    { args: [], NODE_OPTIONS: '--max-heap-size=1024' },
+    { args: ['backup', 'run'], NODE_OPTIONS: '--max_heap_size=1024 --max-old-space-size=900' },
+  ];
+  for (const { args, ...env } of cases) {
+    const words = [...optionsOfV8(args, env), '-p', 'v8.getHeapStatistics().heap_size_limit / 2 ** 20'];
+    const { stdout, stderr } = await run(process.execPath, words, { env });
+    assert.ok(Math.abs(Number(stdout) - 1024) < 128, stdout + stderr);
+  }
+  assert.doesNotMatch(optionsOfV8([], { QUORATE_NODE_OPTIONS: '--max-heap-size=1024' }).join(), /--max-\w+-space/);
+});

@@ -53,9 +53,11 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const own = env.QUORATE_NODE_OPTIONS?.split(/\s+/).filter(Boolean) ?? [];
   if (versions.bun !== undefined || versions.deno !== undefined) return { nodeOptions: [], variables: {}, wrapper };
   const has = (pattern: RegExp) => hasNodeOption(pattern, { env, execArgv: [] });
+  // V8 divides this size among the generations, and crashes if both of them have a size too.
+  const hasHeapSize = has(/--max[-_]heap[-_]size/);
   if (isPlain) {
     const isJob = command === 'backup' && args.includes('run');
-    const needsLimit = isJob && hasLargeYoungGeneration() && !has(/--max[-_]semi[-_]space[-_]size/);
+    const needsLimit = isJob && hasLargeYoungGeneration() && !hasHeapSize && !has(/--max[-_]semi[-_]space[-_]size/);
     // The option only saves memory. That is not worth a relaunch that loses a descriptor, such as the lock of `flock`.
     const limitsJob = needsLimit && !mayLoseDescriptors();
 
@@ -68,8 +70,10 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   // Without this option, a signal can open the debugger before the first script runs.
   const closesDebugger = !has(debuggerOptions);
   const nodeOptions = [
-    `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
-    ...(has(/--max[-_]old[-_]space[-_]size/) ? [] : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
+    ...(hasHeapSize ? [] : [`--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`]),
+    ...(hasHeapSize || has(/--max[-_]old[-_]space[-_]size/)
+      ? []
+      : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
     ...(isMember ? [collectionFloorOption] : []),
     ...(closesDebugger ? ['--disable-sigusr1'] : []),
     ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
