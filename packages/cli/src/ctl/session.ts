@@ -16,7 +16,7 @@ import type { FlagValues } from '../command-line/flag.ts';
 import { type Format, print, type Rendering, readFormat } from '../command-line/output.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { type CallFailure, describeFailure } from './call-failure.ts';
-import { type ConnectionSettings, connectionSettings } from './connection-settings.ts';
+import { type ConnectionSettings, connectionSettings, noTimeoutMs } from './connection-settings.ts';
 import { addEnvironment } from './environment.ts';
 import { globalFlags } from './global-flags.ts';
 import { writeLog } from './log.ts';
@@ -76,7 +76,7 @@ export class Session {
   /** Returns a client for some of the endpoints. It is closed with the session. */
   connect(endpoints: readonly string[], overrides?: ConnectOptions): Client {
     try {
-      const client = connect(endpoints, { ...this.settings.options, ...overrides });
+      const client = connect(endpoints, { ...this.settings.options, timeoutMs: this.givenTimeoutMs, ...overrides });
       this.clients.push(client);
       return client;
     } catch (error) {
@@ -88,6 +88,16 @@ export class Session {
   /** The time that a short command may take. */
   get timeoutMs(): number {
     return this.flags.durationMs('command-timeout');
+  }
+
+  /** It is undefined unless a flag or a variable sets it. */
+  private get givenTimeoutMs(): number | undefined {
+    return this.flags.isSet('command-timeout') ? Math.max(1, Math.ceil(this.timeoutMs)) : undefined;
+  }
+
+  /** The options of a call that etcdctl lets run as long as it needs. Only a timeout that the user has set applies. */
+  get patient(): { readonly timeoutMs: number } {
+    return { timeoutMs: this.givenTimeoutMs ?? noTimeoutMs };
   }
 
   /** The time that a member may take for a request that only helps to explain an error. */
@@ -253,7 +263,7 @@ async function withReason(session: Session, error: unknown): Promise<unknown> {
 const waitMarginMs = 200;
 
 /**
- * Commands such as `watch`, `lock` and `user list` have no timeout. If such a command still runs after the usual
+ * Commands such as `watch`, `lock` and `user list` have no timeout by default. If such a command still runs after the usual
  * timeout and the cluster does not respond, a person is told why.
  * @returns a function to call when the command has ended
  */

@@ -64,8 +64,9 @@ test('a command without a timeout says why it waits, and continues when the memb
   const onOutput = (text: string): void => {
     shown += text;
   };
-  const outcome = ctl(url, 'user list', { isTerminal: true, onOutput });
-  await waitUntil('the warning', 10_000, () => shown !== '').finally(() => startInMemory(t, { clientUrls: [url] }));
+  const args = [`--endpoints=${url}`, 'user', 'list'];
+  const outcome = runProgram((program) => runCtl('quorate ctl', args, program), { isTerminal: true, onOutput });
+  await waitUntil('the warning', 30_000, () => shown !== '').finally(() => startInMemory(t, { clientUrls: [url] }));
   const { code, stderr } = await outcome;
   assert.equal(code, 0);
   assert.ok(stderr.startsWith(`Warning: the command still waits. Nothing listens at ${url}. `), stderr);

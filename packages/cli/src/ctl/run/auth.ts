@@ -1,14 +1,10 @@
 import { type Method, services } from '@quorate/api';
 import { badUsage } from '../../command-line/arguments.ts';
 import type { Invocation } from '../../command-line/command.ts';
-import { noTimeoutMs } from '../connection-settings.ts';
 import { headerFields, type Response, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
 
 const { AuthEnable, AuthDisable, AuthStatus, RoleAdd, UserGrantRole } = services.Auth.methods;
-
-/** etcdctl lets the commands for users and roles run as long as they need. */
-export const patient = { timeoutMs: noTimeoutMs };
 
 /** Changes a user or a role. The response has only a header, so a person gets `sentence`. */
 export function changeAccess<Request extends object, Message extends Response>(
@@ -18,7 +14,7 @@ export function changeAccess<Request extends object, Message extends Response>(
   sentence: string,
 ): Promise<void> {
   return withSession(invocation, async (session) => {
-    const response = await session.call(method, request, patient);
+    const response = await session.call(method, request, session.patient);
     session.print(
       responseRendering(method.response, response, {
         simple: (out) => out.line(sentence),

@@ -4,7 +4,6 @@ import { parseDurationMs } from '@quorate/text-formats';
 import { badArguments, leaseId, onlyArgument, parseInteger } from '../../command-line/arguments.ts';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
-import { noTimeoutMs } from '../connection-settings.ts';
 import {
   grantRendering,
   leasesRendering,
@@ -16,8 +15,8 @@ import { type Session, withSession } from '../session.ts';
 
 const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, LeaseLeases } = services.Lease.methods;
 
-/** etcdctl lets these commands run as long as they need, and ends with another code. */
-const patient = { timeoutMs: noTimeoutMs, exitCode: exitCodes.badConnection };
+/** etcdctl ends these commands with another code. */
+const asBadConnection = { exitCode: exitCodes.badConnection };
 
 export async function grant(invocation: Invocation): Promise<void> {
   const text = onlyArgument(invocation, 'lease grant command needs TTL argument');
@@ -49,14 +48,19 @@ export async function timeToLive(invocation: Invocation): Promise<void> {
   const id = leaseId(onlyArgument(invocation, 'lease timetolive command needs lease ID as argument'));
   const hasKeys = invocation.flags.isOn('keys');
   await withSession(invocation, async (session) => {
-    const response = await session.call(LeaseTimeToLive, { id, keys: hasKeys }, patient);
+    const response = await session.call(
+      LeaseTimeToLive,
+      { id, keys: hasKeys },
+      { ...session.patient, ...asBadConnection },
+    );
     session.print(timeToLiveRendering(response, { isHex: session.isHex, hasKeys }));
   });
 }
 
 export async function list(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
-    session.print(leasesRendering(await session.call(LeaseLeases, {}, patient), session.isHex));
+    const response = await session.call(LeaseLeases, {}, { ...session.patient, ...asBadConnection });
+    session.print(leasesRendering(response, session.isHex));
   });
 }
 
@@ -77,12 +81,12 @@ export async function keepAlive(invocation: Invocation): Promise<void> {
         pauseMs = (ttl * 1000) / 3;
       } catch (error) {
         // Another member may accept the next attempt in time.
-        if (performance.now() + pauseMs > expiresMs) throw session.failure(error, patient);
+        if (performance.now() + pauseMs > expiresMs) throw session.failure(error, asBadConnection);
       }
       if (isOnce) return;
       await sleep(pauseMs);
     }
-    if (isOnce) throw session.failure(apiError('ErrGRPCLeaseNotFound'), patient);
+    if (isOnce) throw session.failure(apiError('ErrGRPCLeaseNotFound'), asBadConnection);
     if (session.format === 'simple') invocation.program.stdout.write(`lease ${hexId(id)} expired or revoked.\n`);
   });
 }

@@ -5,7 +5,7 @@ import { goQuote } from '../../command-line/go-text.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
-import { changeAccess, patient } from './auth.ts';
+import { changeAccess } from './auth.ts';
 
 const { RoleAdd, RoleDelete, RoleGet, RoleList, RoleGrantPermission, RoleRevokePermission } = services.Auth.methods;
 const { PermissionType } = authpb;
@@ -27,14 +27,14 @@ export async function remove(invocation: Invocation): Promise<void> {
 export async function get(invocation: Invocation): Promise<void> {
   const role = roleName(invocation, 'get');
   await withSession(invocation, async (session) => {
-    session.print(roleRendering(role, await session.call(RoleGet, { role }, patient), session.isHex));
+    session.print(roleRendering(role, await session.call(RoleGet, { role }, session.patient), session.isHex));
   });
 }
 
 export async function list(invocation: Invocation): Promise<void> {
   if (invocation.args.length > 0) throw badUsage('role list command requires no arguments');
   await withSession(invocation, async (session) => {
-    const response = await session.call(RoleList, {}, patient);
+    const response = await session.call(RoleList, {}, session.patient);
     const { roles } = response;
     session.print(
       responseRendering(RoleList.response, response, {

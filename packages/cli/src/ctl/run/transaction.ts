@@ -5,7 +5,6 @@ import { findCommand } from '../../command-line/find-command.ts';
 import { goQuote, goUnquote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
-import { noTimeoutMs } from '../connection-settings.ts';
 import { delFlags, getFlags, putFlags } from '../key-flags.ts';
 import { transactionRendering } from '../output/key-values.ts';
 import { withSession } from '../session.ts';
@@ -46,7 +45,7 @@ export async function transaction(invocation: Invocation): Promise<void> {
     } finally {
       lines.close();
     }
-    const response = await session.call(Txn, request, { timeoutMs: noTimeoutMs });
+    const response = await session.call(Txn, request, session.patient);
     session.print(transactionRendering(response, session));
   });
 }

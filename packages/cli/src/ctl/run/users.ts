@@ -4,7 +4,7 @@ import type { Invocation, Program } from '../../command-line/command.ts';
 import { responseRendering } from '../output/response.ts';
 import { askPassword, passwordFromFile } from '../password.ts';
 import { withSession } from '../session.ts';
-import { changeAccess, patient } from './auth.ts';
+import { changeAccess } from './auth.ts';
 import { roleRendering } from './roles.ts';
 
 const { UserAdd, UserDelete, UserGet, UserList, UserChangePassword, UserGrantRole, UserRevokeRole, RoleGet } =
@@ -62,7 +62,7 @@ export async function remove(invocation: Invocation): Promise<void> {
 export async function get(invocation: Invocation): Promise<void> {
   const name = userName(invocation, 'get');
   await withSession(invocation, async (session) => {
-    const response = await session.call(UserGet, { name }, patient);
+    const response = await session.call(UserGet, { name }, session.patient);
     if (!invocation.flags.isOn('detail')) {
       const simple = `User: ${name}\nRoles:${response.roles.map((role) => ` ${role}`).join('')}`;
       session.print(responseRendering(UserGet.response, response, { simple: (out) => out.line(simple) }));
@@ -71,7 +71,7 @@ export async function get(invocation: Invocation): Promise<void> {
     invocation.program.stdout.write(`User: ${name}\n`);
     for (const role of response.roles) {
       invocation.program.stdout.write('\n');
-      session.print(roleRendering(role, await session.call(RoleGet, { role }, patient), session.isHex));
+      session.print(roleRendering(role, await session.call(RoleGet, { role }, session.patient), session.isHex));
     }
   });
 }
@@ -79,7 +79,7 @@ export async function get(invocation: Invocation): Promise<void> {
 export async function list(invocation: Invocation): Promise<void> {
   if (invocation.args.length > 0) throw badUsage('user list command requires no arguments');
   await withSession(invocation, async (session) => {
-    const response = await session.call(UserList, {}, patient);
+    const response = await session.call(UserList, {}, session.patient);
     const simple = response.users.map((user) => `${user}\n`).join('');
     session.print(responseRendering(UserList.response, response, { simple: (out) => out.text(simple) }));
   });
