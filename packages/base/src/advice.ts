@@ -35,7 +35,7 @@ export const advice = {
   // The settings of a member
   'config/advertise': 'Add --advertise-client-urls with the URL at which clients reach this member.',
   'config/bind': 'Listen on an IP address or on 0.0.0.0, and put the name into the advertised URL.',
-  'config/retention': 'Set --auto-compaction-retention to a duration such as 30m or 24h, or to a number.',
+  'config/retention': 'Set --auto-compaction-retention to a duration such as 30m or 7d, or to a number.',
   'config/election': 'Raise --election-timeout, or lower --heartbeat-interval.',
   'config/bootstrap': 'Remove all but one of these flags.',
   'bootstrap/default-member': 'Set --name, or put the peer URL of this member into --initial-cluster.',

@@ -4,6 +4,7 @@ export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
 export { goEscapes, goQuote, shownName } from './go-quote.ts';
 export { counted, listed } from './listed.ts';
+export { parseLongDurationMs } from './long-duration.ts';
 export {
   holdersOf,
   memberUpdateWords,

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseLongDurationMs } from '@quorate/text-formats';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { localTime } from '../local-time.ts';
 import { runBackup } from './main.ts';
-import { parseLongDurationMs, parseMomentMs } from './times.ts';
+import { parseMomentMs } from './times.ts';
 
 process.env.TZ = 'Europe/Berlin';
 const nowMs = Date.parse('2026-12-26T23:30:00Z');

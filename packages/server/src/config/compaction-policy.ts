@@ -1,4 +1,4 @@
-import { durationProblem, parseDurationMs } from '@quorate/text-formats';
+import { durationProblem, parseDurationMs, parseLongDurationMs } from '@quorate/text-formats';
 
 /** The policy by which the leader compacts automatically. */
 export type CompactionPolicy =
@@ -11,7 +11,7 @@ const hourMs = 3_600_000;
 
 /**
  * Reads `--auto-compaction-retention`. A number without a unit is a number of hours, or of revisions to keep. In mode
- * `revision` a duration is a number of revisions, one for each nanosecond, as in etcd.
+ * `revision` a duration is a number of revisions, one for each nanosecond, as in etcd. In mode `periodic` a duration may also have days and weeks, like the retention of a backup.
  * @returns undefined when automatic compaction is off
  */
 export function parseCompactionPolicy(
@@ -19,8 +19,10 @@ export function parseCompactionPolicy(
   retention: string,
 ): CompactionPolicy | { readonly problem: string } | undefined {
   const isCount = /^\+?\d*$/.test(retention);
-  const durationMs = isCount ? Number(retention) * hourMs : parseDurationMs(retention);
-  if (durationMs === undefined) return { problem: durationProblem(retention) };
+  const durationMs = isCount
+    ? Number(retention) * hourMs
+    : (parseDurationMs(retention) ?? (mode === 'periodic' ? parseLongDurationMs(retention) : undefined));
+  if (typeof durationMs !== 'number') return { problem: durationProblem(retention) };
   if (durationMs < 0) return { problem: `the retention ${retention} is negative` };
   if (durationMs === 0) return undefined;
   if (mode === 'periodic') return { mode, retentionMs: durationMs };
