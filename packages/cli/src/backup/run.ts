@@ -3,7 +3,7 @@ import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
 import { humanBytes, type Logger, type LogLevel, messageOf, repeat, type Timer } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
-import { type Client, connect, EtcdError } from '@quorate/client';
+import { connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
 import { bindServer, refusingPages } from '@quorate/transport/node';
 import { badArguments } from '../command-line/arguments.ts';
@@ -12,10 +12,12 @@ import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { connectionSettings } from '../ctl/connection-settings.ts';
 import { addEnvironment } from '../ctl/environment.ts';
+import { noteSignal } from '../npm-shell.ts';
 import { endingSignals, endsAtHangUp, logIgnoredHangUps } from '../signal-policy.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { connectionFlags } from './connection-flags.ts';
 import { readKeyFile } from './keys.ts';
+import { MemberFollower } from './member-follower.ts';
 import { durationOf } from './times.ts';
 
 const statusMs = 250;
@@ -40,7 +42,7 @@ export function runJob(invocation: Invocation): Promise<void> {
     const recipients = await recipientsOf(flags);
     const unencrypted = flags.isOn('unencrypted');
     if (unencrypted && recipients.length > 0) throw badArguments('give --recipient or --unencrypted, not both');
-    const client = await clientOf(invocation, logger);
+    const { client, follower } = await clientOf(invocation, logger);
     let current: Backup | undefined;
     const server = await listen(flags.text('listen-metrics'), () => current);
     let timer: Timer | undefined;
@@ -48,6 +50,7 @@ export function runJob(invocation: Invocation): Promise<void> {
       const options = { client, to: flags.text('to'), recipients, unencrypted, env: program.env, logger, ...durations };
       const { backup, job, stop } = await openBackup(options, { waitsAtStart: true });
       current = backup;
+      follower.start(nodeClock);
       if (isShown) timer = repeat(nodeClock, statusMs, () => progress.show(statusText(backup, job.snapshotProgress)));
       await Promise.race([job.finished, nextSignal(logger)]);
       const problem = await stop();
@@ -63,6 +66,7 @@ export function runJob(invocation: Invocation): Promise<void> {
       throw new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`, { reason });
     } finally {
       timer?.cancel();
+      follower.close();
       progress.end();
       server?.close().closeAllConnections();
       await client.close();
@@ -77,10 +81,11 @@ async function recipientsOf(flags: FlagValues): Promise<string[]> {
   return [...given.map((key) => key.trim()), ...read];
 }
 
-async function clientOf(invocation: Invocation, logger: Logger): Promise<Client> {
+async function clientOf(invocation: Invocation, logger: Logger) {
   const { endpoints, options } = await connectionSettings(invocation);
   try {
-    return connect(endpoints, { ...options, onWarning: (message) => logger.warn(message) });
+    const client = connect(endpoints, { ...options, onWarning: (message) => logger.warn(message) });
+    return { client, follower: new MemberFollower({ client, logger, connect: (url) => connect([url], options) }) };
   } catch (error) {
     throw badArguments(messageOf(error), { cause: error });
   }
@@ -122,6 +127,7 @@ function nextSignal(logger: Logger): Promise<void> {
   logIgnoredHangUps(logger, 'job');
   return new Promise((resolve) => {
     const onSignal = (received: NodeJS.Signals) => {
+      noteSignal();
       // A terminal that closes sends SIGHUP twice.
       if (received === 'SIGHUP') process.on('SIGHUP', () => {});
       for (const signal of signals) process.off(signal, onSignal);
