@@ -4,16 +4,17 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
-import { tool } from '../platforms/tools.mjs';
 import { buildPackage } from './build.mjs';
 import { packDebian } from './debian-package.mjs';
+import { officialFile, portableNode } from './portable-node.mjs';
 
 const output = join(root, '.build', 'quorate.deb');
 const dist = join(scratchDir('dist'), 'dist');
-const node = process.execPath;
-await buildOrExit(async () => {
+const node = await buildOrExit(async () => {
   commandOf(programOnPath('dpkg-deb'));
+  const portable = await portableNode();
   await buildPackage(dist);
+  return portable;
 });
 
 /** Returns a copy of Node.js without its symbols. */
@@ -31,7 +32,7 @@ function stripNode() {
 // Some installations of Node.js lack its licence, which the package must contain.
 const nodeLicense =
   ['LICENSE', 'share/doc/nodejs/copyright'].map((name) => join(node, '../..', name)).find(existsSync) ??
-  (await tool(`node-linux-${process.arch}@${process.versions.node}`, 'LICENSE'));
+  (await officialFile('LICENSE'));
 const licenses = [join(dist, 'third-party-licenses.txt'), nodeLicense].map((file) => readFileSync(file, 'utf8'));
 mkdirSync(dirname(output), { recursive: true });
 packDebian({ dist, node: stripNode() }, licenses.join('\n'), output);

@@ -1,5 +1,5 @@
-// Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that runs this
-// script. Then it tries it.
+// Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that
+// portable-node.mjs chooses. Then it tries it.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { bundleCommonJs, bundleModules } from '../bundling.mjs';
 import { buildOrExit, root } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 import { bundledLicenses } from './licenses.mjs';
+import { portableNode } from './portable-node.mjs';
 import { tryAwsSdk } from './try-aws-sdk.mjs';
 
 const folder = join(root, '.build', 'executable');
@@ -24,6 +25,7 @@ function run(command, ...args) {
 }
 
 async function buildExecutable() {
+  const node = await portableNode();
   // The guard of the heap calls the collector.
   const options = ['--expose-gc'];
   rmSync(folder, { recursive: true, force: true });
@@ -41,7 +43,7 @@ async function buildExecutable() {
   writeFileSync(join(folder, 'settings.json'), JSON.stringify(settings));
   // The compiled code is valid only for the same options.
   rmSync(program, { force: true });
-  run(process.execPath, ...options, '--build-sea=settings.json');
+  run(node, ...options, '--build-sea=settings.json');
 }
 
 /** Starts a member and adds a user, whose password a worker thread hashes. */
