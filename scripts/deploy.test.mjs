@@ -71,3 +71,8 @@ test('the unit that checks the settings has the user, the variables and the acce
       .filter((line) => /^\w+=/.test(line) && !onlyForServing.test(line));
   assert.deepEqual(settingsOf('quorate-check.service'), settingsOf('quorate.service') ?? assert.fail());
 });
+
+test('the workflow does not use setup-python, whose builds do not run in its Debian container', () => {
+  const { jobs } = parse(readFileSync(join(deploy, '../.github/workflows/stage.yml'), 'utf8'));
+  assert.doesNotMatch(JSON.stringify(jobs), /actions\/setup-python/);
+});

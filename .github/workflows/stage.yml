@@ -25,9 +25,12 @@ jobs:
           # The tests of the chart read earlier commits.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
+      # The builds of setup-python are made for the runner's Ubuntu, and need a newer C library than the container has.
       - if: inputs.stage == 'clients'
-        uses: actions/setup-python@v6
-        with: { python-version-file: conformance/clients/python/.python-version }
+        run: |
+          version=$(cat conformance/clients/python/.python-version)
+          micromamba create -y -q -p "$PWD/.build/python" -c conda-forge "python=$version"
+          echo "$PWD/.build/python/bin" >>"$GITHUB_PATH"
       - if: inputs.stage == 'clients'
         uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 25 }
