@@ -29,7 +29,8 @@ export function checkWritableFile(path: string, createsFolder = false): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined) {
     try {
-      return checkWritableFolder(dirname(path), createsFolder);
+      checkWritableFolder(dirname(path), createsFolder);
+      return;
     } catch (error) {
       throw Object.assign(error as Error, { path });
     }
