@@ -26,14 +26,17 @@ function follow(given: string[], network: Map<string, Cluster>) {
   const setEndpoints = (urls: readonly string[]) => {
     endpoints = urls;
   };
-  const follower = new MemberFollower({
-    client: { endpoints, setEndpoints, call: callAt(() => endpoints) },
-    connect: (url) => {
-      dialed.add(url);
-      return { call: callAt(() => [url]), close: async () => {} };
+  const follower = new MemberFollower(
+    {
+      client: { endpoints, setEndpoints, call: callAt(() => endpoints) },
+      connect: (url) => {
+        dialed.add(url);
+        return { call: callAt(() => [url]), close: async () => {} };
+      },
+      logger: silentLogger,
     },
-    logger: silentLogger,
-  });
+    { hasTls: true },
+  );
   return { dialed, update: () => follower.update().then(() => endpoints) };
 }
 
@@ -60,14 +63,16 @@ for (const [name, other] of Object.entries({ another: { clusterId: 2n }, 'a rest
   });
 }
 
-test('the job does not bypass a proxy or a load balancer', async () => {
+test('the job does not bypass a load balancer, also if all members advertise it', async () => {
   const balancer = 'https://balancer:2379';
-  const { update, dialed } = follow([balancer], new Map([balancer, a, b].map((url) => [url, clusterOf(a, b)])));
-  assert.deepEqual([await update(), dialed.size], [[balancer], 0]);
+  for (const cluster of [clusterOf(a, b), clusterOf(a, balancer, b, balancer)]) {
+    const { update, dialed } = follow([balancer], new Map([balancer, a, b].map((url) => [url, cluster])));
+    assert.deepEqual([await update(), dialed.size], [[balancer], 0]);
+  }
 });
 
 test('the job dials no URL without TLS, and no local address of a remote member', async () => {
   const cluster = clusterOf(a, 'http://b:2379', 'https://localhost:2379', 'https://0.0.0.0:2379', 'unixs://socket:0');
-  const { update, dialed } = follow([a], new Map([[a, cluster]]));
-  assert.deepEqual([await update(), dialed.size], [[a], 0]);
+  const { update, dialed } = follow(['a:2379'], new Map([['a:2379', cluster]]));
+  assert.deepEqual([await update(), dialed.size], [['a:2379'], 0]);
 });

@@ -30,10 +30,13 @@ export class MemberFollower {
   private followed: string | undefined;
   private readonly closing = new AbortController();
   private timer: Timer | undefined;
+  private readonly needsTls: boolean;
 
-  constructor(deps: MemberFollowerDeps) {
+  /** @param options `hasTls` tells whether an endpoint without a scheme uses TLS */
+  constructor(deps: MemberFollowerDeps, { hasTls }: { readonly hasTls: boolean }) {
     this.deps = deps;
     this.given = [...deps.client.endpoints];
+    this.needsTls = hasTls && !this.given.every((endpoint) => /^(?:http|unix):/i.test(endpoint));
   }
 
   /** Updates the endpoints now, and then regularly until {@link close}. */
@@ -71,8 +74,8 @@ export class MemberFollower {
   /** The password of root must not go without TLS, or to a local program at the loopback address of a remote member. */
   private mayUse(url: string): boolean {
     if (!/^https?:/.test(url) || /^\w+:\/\/(?:0\.0\.0\.0|\[::\]):/.test(url)) return false;
-    if (url.startsWith('http:') && this.given.some((endpoint) => /^(?:https|unixs):/.test(endpoint))) return false;
-    return !isLoopbackUrl(url) || this.given.every(isLoopbackUrl);
+    if (url.startsWith('http:') && this.needsTls) return false;
+    return !isLoopbackUrl(url) || this.given.every((endpoint) => isLoopbackUrl(`http://${endpointAddress(endpoint)}`));
   }
 
   /** Returns the URLs at which the followed cluster responds. */
@@ -99,8 +102,10 @@ async function viewOf(client: Pick<Client, 'call'>, signal: AbortSignal): Promis
   try {
     const { header, members } = await client.call(MemberList, { linearizable: true }, { timeoutMs, signal });
     const { instance } = await client.call(instanceStatus, {}, { timeoutMs, signal });
-    const voterUrls = members.flatMap(({ isLearner, clientUrls }) => (isLearner ? [] : clientUrls));
-    return { identity: `${header?.clusterId}/${instance}`, voterUrls: [...new Set(voterUrls)] };
+    const urls = members.flatMap(({ isLearner, clientUrls }) => (isLearner ? [] : [...new Set(clientUrls)]));
+    // A URL that several members advertise belongs to a load balancer.
+    const voterUrls = urls.filter((url) => urls.indexOf(url) === urls.lastIndexOf(url));
+    return { identity: `${header?.clusterId}/${instance}`, voterUrls };
   } catch {
     return undefined;
   }

@@ -85,7 +85,8 @@ async function clientOf(invocation: Invocation, logger: Logger) {
   const { endpoints, options } = await connectionSettings(invocation);
   try {
     const client = connect(endpoints, { ...options, onWarning: (message) => logger.warn(message) });
-    return { client, follower: new MemberFollower({ client, logger, connect: (url) => connect([url], options) }) };
+    const deps = { client, logger, connect: (url: string) => connect([url], options) };
+    return { client, follower: new MemberFollower(deps, { hasTls: options.tls !== undefined }) };
   } catch (error) {
     throw badArguments(messageOf(error), { cause: error });
   }

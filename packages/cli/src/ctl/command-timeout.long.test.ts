@@ -77,7 +77,8 @@ for (const path of pathsOf(tree.root).filter((one) => !withoutTimeout.has(one)))
     const { code, stderr } = await ctl(`${flags} ${path} ${argumentsOf(endpoint)[path] ?? ''}`, inputs[path]);
     assert.notEqual(code, 0);
     // A new command that needs arguments fails without them, and must get them in the table.
-    await waitUntil(`a connection of the command, which has printed: ${stderr}`, 1_000, () => isReached);
+    const hasTried = () => isReached || stderr.includes('deadline exceeded');
+    await waitUntil(`a connection of the command, which has printed: ${stderr}`, 1_000, hasTried);
   });
 }
 

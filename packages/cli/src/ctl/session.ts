@@ -263,8 +263,8 @@ async function withReason(session: Session, error: unknown): Promise<unknown> {
 const waitMarginMs = 200;
 
 /**
- * Commands such as `watch`, `lock` and `user list` have no timeout by default. If such a command still runs after the usual
- * timeout and the cluster does not respond, a person is told why.
+ * Commands such as `watch`, `lock` and `user list` have no timeout by default. If such a command still runs after the
+ * usual timeout and the cluster does not respond, a person is told why.
  * @returns a function to call when the command has ended
  */
 function explainLongWait(session: Session): () => void {

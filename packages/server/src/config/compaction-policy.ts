@@ -11,7 +11,8 @@ const hourMs = 3_600_000;
 
 /**
  * Reads `--auto-compaction-retention`. A number without a unit is a number of hours, or of revisions to keep. In mode
- * `revision` a duration is a number of revisions, one for each nanosecond, as in etcd. In mode `periodic` a duration may also have days and weeks, like the retention of a backup.
+ * `revision` a duration is a number of revisions, one for each nanosecond, as in etcd. In mode `periodic` a duration
+ * may also have days and weeks, like the retention of a backup.
  * @returns undefined when automatic compaction is off
  */
 export function parseCompactionPolicy(
