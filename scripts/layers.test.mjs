@@ -151,6 +151,7 @@ const withNativeTimers = [
   'packages/rafthttp/src/node/request-pool.ts',
   'packages/transport/src/node/sniff.ts',
   // The launchers load this file before each start, so it imports no package.
+  'packages/cli/src/npm-shell.ts',
   'packages/cli/src/signal-policy.ts',
 ];
 
