@@ -25,7 +25,7 @@ test('log entries and stack traces of the bundled command have positions in the 
   const [, file, line] = /^cli\/(.+\.ts):(\d+)$/.exec(last.caller) ?? [];
   assert.match(sourceLine(`packages/cli/src/${file}`, line) ?? '', /logger\.fatal\('failed to list data directory'/);
   const [, source, calledAt] = /^at serve \((.+):(\d+)\)$/m.exec(last.stacktrace ?? '') ?? [];
-  assert.match(sourceLine(source ?? '', calledAt) ?? '', /checkDataDir\(/);
+  assert.match(sourceLine(source ?? '', calledAt) ?? '', /checkDirectories\(/);
 });
 
 test('the positions are found in a folder with parentheses, as a browser names a second download', () => {
@@ -33,7 +33,10 @@ test('the positions are found in a folder with parentheses, as a browser names a
   cpSync(new URL('./bundle', import.meta.url), folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const args = [join(folder, 'main.js'), `--data-dir=${fileURLToPath(import.meta.url)}`];
-  assert.match(spawnSync(process.execPath, args, { encoding: 'utf8' }).stderr, /"caller":"cli\/serve\.ts:\d+"/);
+  assert.match(
+    spawnSync(process.execPath, args, { encoding: 'utf8' }).stderr,
+    /"caller":"cli\/check-directories\.ts:\d+"/,
+  );
 });
 
 test('the command keeps its compiled code beside it, and runs where it may not', {
