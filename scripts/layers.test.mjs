@@ -150,7 +150,7 @@ const withNativeTimers = [
   // Each byte restarts the idle timeout of a socket. No user sets these two timeouts.
   'packages/rafthttp/src/node/request-pool.ts',
   'packages/transport/src/node/sniff.ts',
-  // The launchers load this file before each start, so it imports no package.
+  // The launchers load these files before each start, so they import no package.
   'packages/cli/src/npm-shell.ts',
   'packages/cli/src/signal-policy.ts',
 ];

@@ -4,7 +4,6 @@
  */
 import type { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { attempt } from '@quorate/base';
 
 const checkMs = 200;
 
@@ -24,12 +23,19 @@ export function isWaitingShell(words: readonly string[], script: string): boolea
   return option === '-c' && command.startsWith(script) && !/(?<![&<>])&(?!&)/.test(operators);
 }
 
+function commandLineOf(pid: number): string[] {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+  } catch {
+    return [];
+  }
+}
+
 /** Sends SIGTERM to this process when its parent ends, but only if that parent is the waiting shell of npm. */
 export function endWithNpmShell(): void {
   const { ppid: parent, env } = process;
   if (!env.npm_lifecycle_script || process.platform !== 'linux') return;
-  const words = attempt(() => readFileSync(`/proc/${parent}/cmdline`, 'utf8').split('\0')) ?? [];
-  if (!isWaitingShell(words, env.npm_lifecycle_script)) return;
+  if (!isWaitingShell(commandLineOf(parent), env.npm_lifecycle_script)) return;
   let hasEnded = false;
   const timer = setInterval(() => {
     // A signal for the whole process group has one more interval to arrive here.
