@@ -6,6 +6,7 @@ import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
 import { issue, withRevocationList } from './issue.ts';
 import { authorityOf, parseMember } from './member-address.ts';
+import { writeSharedSettings } from './shared-settings.ts';
 
 const socketsOf = (holder: Holder): string[] =>
   holder.kind === 'member' ? ports.map((port) => authorityOf(holder, port)) : [];
@@ -33,7 +34,8 @@ export function addMember(invocation: Invocation): Promise<void> {
     const existing = membersOf(record).find((each) => each.name === name);
     if (existing === undefined) {
       const lines = [`${name} joins the cluster when it starts. etcd needs "quorate ctl member add" first.`];
-      return { record: await addHolder(folder, record, member), lines };
+      const changed = await addHolder(folder, record, member);
+      return { record: changed, lines: [...lines, ...(await writeSharedSettings(folder, changed, member))] };
     }
     if (!isDeepStrictEqual(socketsOf(existing), socketsOf(member)))
       throw badArguments(`${name} uses ${socketsOf(existing).join(' and ')}. To move it, revoke it and add it again`);
