@@ -12,7 +12,8 @@ export const limitRemedies = {
   'txn-reads': 'Split the transaction, or read each range only once in it.',
   'response-size': 'Request fewer keys at once.',
   'delete-size': 'Delete fewer keys at once, or raise the memory limit.',
-  'key-index': 'Compact the history. If that is not enough, raise the memory limit, or delete keys and compact again.',
+  'key-index':
+    'Compact the history. If that is not enough, restart the member with a higher memory limit, or delete keys and compact again.',
   connections: 'Raise the limit of open files and the memory limit, or let the clients share connections.',
   'idle-connections': 'Make the clients close the connections that they do not use.',
   'tls-handshakes': 'Make the clients keep their connections, and back off before they connect again.',
