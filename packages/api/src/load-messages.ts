@@ -90,6 +90,8 @@ export interface LoadPoint extends LoadRates {
 
 /** The state of a member, and the load of the requests that this member has received. */
 export interface MemberLoad extends LoadTables {
+  /** The release of Quorate, such as `0.1.0`. A preview build does not report it. */
+  readonly release?: string | undefined;
   /** The wall-clock time of the member. */
   readonly timeMs: number;
   /** The id of the leader that this member knows, or an empty string. */
@@ -129,7 +131,7 @@ export type LoadMember = {
 } & (
   | { readonly state: 'reporting'; readonly load: MemberLoad }
   /** The member runs, but it is etcd or an older Quorate. */
-  | { readonly state: 'unsupported' }
+  | { readonly state: 'unsupported'; readonly etcdRelease?: string }
   | { readonly state: 'unreachable'; readonly problem: string }
 );
 

@@ -4,6 +4,7 @@ import type { ConfChange } from '@quorate/raft';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { JoinToken } from './protocol.ts';
+import type { VoterLimits } from './space/voter-limits.ts';
 
 /** What every part of the autopilot needs from its environment. */
 export interface AutopilotDeps {
@@ -41,6 +42,8 @@ export interface PilotedMember {
   store(): MvccStore;
   appliedIndex(): number;
   isAuthEnabled(): boolean;
+  /** Returns undefined until a majority of the voters has responded. */
+  voterLimits(): VoterLimits | undefined;
   /** Tells whether a member that reports this cluster id and this instance cannot exchange entries with this one. */
   isOtherCluster(clusterId: bigint, instance: string | undefined): boolean;
   /**

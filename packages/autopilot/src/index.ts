@@ -8,6 +8,7 @@ export { AutopilotClient, type JoinToken } from './protocol.ts';
 export { QuotaKeeper } from './quota-keeper.ts';
 export { freeShare } from './space/decide-compaction.ts';
 export { HistorySize } from './space/history-size.ts';
+export type { VoterLimits } from './space/voter-limits.ts';
 export { MemberStart, type Unusable } from './start/member-start.ts';
 export { type Identity, restartCode } from './start/place-search.ts';
 export { objectToReplacement } from './start/prove-history.ts';

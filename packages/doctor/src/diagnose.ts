@@ -19,6 +19,7 @@ import { checkOpenPorts } from './checks/open-ports.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
 import { checkRefusals } from './checks/refusals.ts';
+import { checkSettings } from './checks/settings.ts';
 import { checkSpace } from './checks/space.ts';
 import { checkSpeed } from './checks/speed.ts';
 import { checkStalls } from './checks/stalls.ts';
@@ -58,6 +59,7 @@ const memberChecks: readonly Check[] = [
   checkAuthOff,
   checkOpenPorts,
   checkDivergentEntries,
+  checkSettings,
   checkSpace,
   checkMemory,
   checkRefusals,

@@ -35,6 +35,7 @@ export const findingCodes = [
   'member-list-mismatch',
   'client-port-open',
   'peer-port-open',
+  'setting-differs',
   'quota-near',
   'disk-nearly-full',
   'memory-near',

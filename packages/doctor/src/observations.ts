@@ -55,9 +55,22 @@ export interface LowVolume {
   readonly wantedBytes: number;
 }
 
+export interface SettingValue {
+  /** The name of the flag. */
+  readonly setting: string;
+  readonly memberId: bigint;
+  readonly value: string;
+}
+
 /** The facts that only the metrics have. */
 export interface MetricsDetails {
   readonly isQuorate: boolean;
+  /** The release of Quorate. A preview build does not report it. */
+  readonly release?: string | undefined;
+  /** The minor version that the cluster has agreed on, such as `3.7`. */
+  readonly clusterVersion?: string | undefined;
+  /** The values of the settings in which the members differ, as far as this member knows them. */
+  readonly settingValues?: readonly SettingValue[];
   /** Is undefined without the autopilot. One that does not compact still repairs, shrinks and ends NOSPACE. */
   readonly autopilot?: { readonly compacts: boolean } | undefined;
   /** Identifies the history of the cluster. etcd has none. */

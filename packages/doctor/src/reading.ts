@@ -11,6 +11,9 @@ import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading 
 const names = {
   id: 'etcd_server_id',
   version: 'etcd_server_version',
+  release: 'quorate_build_info',
+  clusterVersion: 'etcd_cluster_version',
+  settingValue: 'quorate_setting_value',
   hasLeader: 'etcd_server_has_leader',
   isLeader: 'etcd_server_is_leader',
   isLearner: 'etcd_server_is_learner',
@@ -147,6 +150,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       autopilot: value('hasAutopilot') === 1 ? { compacts: value('autopilotCompacts') === 1 } : undefined,
       connected: connectedIds(text),
       ...peerDetails(samplesOf),
+      ...configurationDetails(samplesOf),
       compactRevision: first('compactRevision')?.value,
       syncedIndex: first('syncedIndex')?.value,
       isRaftLearner: value('isLearner') === 1,
@@ -187,6 +191,21 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       loopWait: bucketsOf(samples.get(names.loopWait)),
       slowMembers: slowMembersOf(text),
     },
+  };
+}
+
+function configurationDetails(
+  samplesOf: (name: keyof typeof names) => readonly Sample[],
+): Pick<MetricsDetails, 'release' | 'clusterVersion' | 'settingValues'> {
+  const release = samplesOf('release')[0]?.labels.version;
+  const clusterVersion = samplesOf('clusterVersion').find(({ value }) => value === 1)?.labels.cluster_version;
+  const settingValues = samplesOf('settingValue').flatMap(({ labels: { setting = '', member = '', value = '' } }) =>
+    isId(member) ? { setting, memberId: BigInt(`0x${member}`), value } : [],
+  );
+  return {
+    ...(release !== undefined && { release }),
+    ...(clusterVersion !== undefined && { clusterVersion }),
+    ...(settingValues.length > 0 && { settingValues }),
   };
 }
 

@@ -4,6 +4,7 @@ import type { ClusterView } from './cluster-view.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { counted, type Finding, groupsOf } from './finding.ts';
 import type { Prefixes, PrefixSize } from './observations.ts';
+import { programsSentence, programText, quorateReleaseOf } from './programs.ts';
 
 const spaceCodes: readonly Finding['code'][] = ['alarm-nospace', 'quota-near'];
 
@@ -16,7 +17,7 @@ export function reportLines(diagnosis: Diagnosis): string[] {
   // The prefixes would distract from other problems.
   const showsPrefixes = diagnosis.status === 'healthy' || findings.some(({ code }) => spaceCodes.includes(code));
   const sections = [
-    [[verdictText(diagnosis), ...clusterSentences(view)].join(' ')],
+    [[verdictText(diagnosis), ...clusterSentences(view)].join(' '), ...programLines(view)],
     ...findings.map(findingLines),
     confirmed.map(({ summary }) => summary),
     prefixes !== undefined && showsPrefixes ? prefixLines(prefixes) : [],
@@ -45,6 +46,16 @@ function clusterSentences(view: ClusterView): string[] {
       : `${members.filter(({ presence }) => presence === 'responds').length} of ${counted(members.length, 'member')}`;
   const leadership = leader === undefined ? '' : `, leader ${view.nameOf(leader.now.id)}`;
   return [`Examined ${examined}${leadership}, revision ${newest.now.revision}, ${humanBytes(newest.now.bytes)}.`];
+}
+
+/** The line is left out for a cluster of etcd alone, whose status shows the releases. */
+function programLines(view: ClusterView): string[] {
+  if (!view.responders.some(quorateReleaseOf)) return [];
+  const members = view.responders.map((one) => ({
+    name: view.nameOf(one.now.id),
+    program: programText(one) ?? 'an unknown program',
+  }));
+  return [programsSentence(members)];
 }
 
 function findingLines({ severity, code, summary, steps }: Finding): string[] {

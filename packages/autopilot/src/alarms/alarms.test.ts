@@ -18,6 +18,8 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
   const state = {
     ids,
     inUseBytes: 0,
+    liveBytes: 0,
+    voterQuotaBytes: 100,
     isWorking: true,
     version: '3.6.0',
     verdict: 'agrees' as Verdict,
@@ -30,7 +32,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
   const deps = {
     clock,
     quota: { bytes: 100 },
-    history: { bytes: () => 1 },
+    history: { bytes: () => 1, liveBytes: () => state.liveBytes },
     isStopped: () => false,
     log: new ActionLog({ clock, metrics: noMetrics, logger: { ...silentLogger, info() {}, warn } }),
     compare: async () => {
@@ -39,6 +41,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
     },
     member: {
       memberId: 1n,
+      voterLimits: () => ({ quotaBytes: state.voterQuotaBytes }),
       raft: { isLeader },
       cluster: {
         members: [1n, 2n, 3n].map((id) => ({ id })),
@@ -125,4 +128,12 @@ test('a CORRUPT alarm stays, with a reason, where equal hashes prove nothing', a
     assert.deepEqual([await run(20), state.comparisons], [[id], 0]);
     assert.match(state.warning, reason);
   }
+});
+
+test('a member with a smaller quota ends its NOSPACE alarm when the live data fits, because it does not compact', async () => {
+  const { state, run } = setUp('NOSPACE', [1n]);
+  Object.assign(state, { voterQuotaBytes: 1_000, inUseBytes: 500, liveBytes: 98 });
+  assert.deepEqual(await run(1), [1n]);
+  state.liveBytes = 97;
+  assert.deepEqual(await run(1), []);
 });

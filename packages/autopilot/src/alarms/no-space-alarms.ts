@@ -37,14 +37,14 @@ export class NoSpaceAlarms {
 
   /** Runs one step of a periodic task. */
   async handle(): Promise<void> {
-    const { member, quota, log } = this.deps;
+    const { member, log } = this.deps;
     const ids = member.alarmedIds('NOSPACE');
     this.observeOthers(ids);
     if (ids.length === 0) {
       this.hasReportedPrefixes = false;
       return;
     }
-    const hasSpace = () => !isFull(member.store().backend.sizeInUse(), quota.bytes);
+    const hasSpace = () => this.hasSpace();
     if (!hasSpace()) return this.reportPrefixes();
     for (const id of ids.filter((each) => this.others.get(each)?.isWorking === true && this.isLasting(each))) {
       log.warn('leaves alarm NOSPACE to the member that raised it', {
@@ -58,6 +58,15 @@ export class NoSpaceAlarms {
       onDisarm: (id) => log.record('disarm', this.reasonToDisarm(id), { 'alarm-member-id': id }),
       onFailure: (id, error) => log.warn('failed to disarm alarm NOSPACE', { 'alarm-member-id': id, error }),
     });
+  }
+
+  private hasSpace(): boolean {
+    const { member, quota, history } = this.deps;
+    const inUseBytes = member.store().backend.sizeInUse();
+    const votersBytes = member.voterLimits()?.quotaBytes ?? 0;
+    if (history === undefined || votersBytes <= quota.bytes) return !isFull(inUseBytes, quota.bytes);
+    // A member with a smaller quota does not compact, so only the live data counts against that quota.
+    return !isFull(history.liveBytes(inUseBytes), quota.bytes) && !isFull(inUseBytes, votersBytes);
   }
 
   private observeOthers(ids: readonly bigint[]): void {
@@ -87,6 +96,10 @@ export class NoSpaceAlarms {
     const { member, quota, history, logger, log, isStopped } = this.deps;
     if (this.hasReportedPrefixes || (history?.bytes() ?? 0) > 0) return;
     this.hasReportedPrefixes = true;
+    if (quota.bytes < (member.voterLimits()?.quotaBytes ?? 0)) {
+      const text = 'the quota of this member is too small; restart it with the --quota-backend-bytes of the voters';
+      return logger.error(text, { 'quota-size': humanBytes(quota.bytes) });
+    }
     const store = member.store();
     logger.error(`${log.actor} cannot free enough space; delete keys, or raise --quota-backend-bytes`, {
       'quota-size': humanBytes(quota.bytes),

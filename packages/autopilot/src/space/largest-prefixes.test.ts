@@ -63,7 +63,7 @@ test('a full member names its largest prefixes once for each alarm, when no hist
     isStopped: () => false,
     log: { actor: 'autopilot' },
     logger: { error: (_: string, fields: LogFields) => reports.push(fields['largest-prefixes']) },
-    member: { raft: {}, store: () => store, alarmedIds: () => state.ids },
+    member: { raft: {}, voterLimits: () => undefined, store: () => store, alarmedIds: () => state.ids },
   };
   const alarms = new NoSpaceAlarms(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 });
   const counts: number[] = [];

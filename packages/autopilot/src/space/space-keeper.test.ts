@@ -6,6 +6,11 @@ import type { AutopilotOptions } from '../contract.ts';
 import { HistorySize } from './history-size.ts';
 import { SpaceKeeper, type SpaceKeeperDeps } from './space-keeper.ts';
 
+const voter = {
+  cluster: { member: () => ({ isLearner: false }) },
+  voterLimits: () => ({ quotaBytes: 0, indexBytes: 0 }),
+};
+
 test('the keeper decides once in an election timeout, but in each step near the quota and after a compaction', async () => {
   const clock = new ManualClock();
   let inUseBytes = 699;
@@ -20,7 +25,12 @@ test('the keeper decides once in an election timeout, but in each step near the 
   const history = new HistorySize(clock, () => store as unknown as MvccStore);
   history.settle(0, 0);
   const index = { inUseBytes: 0, historyBytes: 0, limitBytes: 100 };
-  const deps = { clock, member: { store: () => store, alarmedIds: () => [] }, quota: { bytes: 1_000 }, index };
+  const deps = {
+    clock,
+    member: { ...voter, store: () => store, alarmedIds: () => [] },
+    quota: { bytes: 1_000 },
+    index,
+  };
   const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
   await keeper.compact(history);
   clock.advance(999);
@@ -51,6 +61,7 @@ test('a follower compacts for its own key index, also while a snapshot keeps the
   const history = new HistorySize(clock, () => store as unknown as MvccStore);
   const revisions: number[] = [];
   const member = {
+    ...voter,
     store: () => store,
     alarmedIds: () => [],
     raft: { isLeader: false },

@@ -15,6 +15,7 @@ import {
   type Usage,
 } from './decide-compaction.ts';
 import type { HistorySize } from './history-size.ts';
+import { compactionLimits } from './voter-limits.ts';
 
 export interface SpaceKeeperDeps extends AutopilotDeps {
   readonly member: PilotedMember;
@@ -71,11 +72,11 @@ export class SpaceKeeper {
    * decision in each election timeout is enough.
    */
   mayCompact(history: HistorySize): boolean {
-    const { clock, member, quota } = this.deps;
+    const { clock, member } = this.deps;
     const { compactRevision, backend } = member.store();
     return (
       compactRevision !== history.settledRevision ||
-      backend.sizeInUse() >= calmShare * quota.bytes ||
+      backend.sizeInUse() >= calmShare * compactionLimits(this.deps).quotaBytes ||
       this.isIndexNear ||
       this.dueSinceMs !== undefined ||
       clock.nowMs() - this.decidedMs >= this.options.electionMs
@@ -83,12 +84,11 @@ export class SpaceKeeper {
   }
 
   private get isIndexNear(): boolean {
-    const { index } = this.deps;
-    return index.inUseBytes >= calmShare * index.limitBytes;
+    return this.deps.index.inUseBytes >= calmShare * compactionLimits(this.deps).indexBytes;
   }
 
   async compact(history: HistorySize): Promise<void> {
-    const { clock, member, quota, index, log, isStopped } = this.deps;
+    const { clock, member, index, log, isStopped } = this.deps;
     if (member.store().compactRevision !== history.settledRevision) {
       await this.settle(history);
       // The index cannot wait until an open snapshot has released the pages of the last compaction.
@@ -99,7 +99,7 @@ export class SpaceKeeper {
     this.decidedMs = nowMs;
     this.dueSinceMs = compaction?.isEarly === true ? (this.dueSinceMs ?? nowMs) : undefined;
     if (this.dueSinceMs !== undefined && !member.raft.isLeader) {
-      // A follower steps in only if the leader does not: that has another size, another quota or no autopilot.
+      // A follower steps in only if the leader does not: that has another size, a larger quota or no autopilot.
       if (nowMs - this.dueSinceMs < this.options.electionMs) return;
       // The entries that a follower still lacks may contain a compaction.
       if (!(await member.catchUp()) || isStopped()) return;
@@ -108,9 +108,10 @@ export class SpaceKeeper {
     if (compaction === undefined) return;
     const { revision, isEarly } = compaction;
     if (isEarly) {
+      const { quotaBytes, indexBytes } = compactionLimits(this.deps);
       const inUse = compaction.isForIndex
-        ? `the key index uses ${humanBytes(index.inUseBytes)} of its ${humanBytes(index.limitBytes)} of memory`
-        : `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quota.bytes)} are in use`;
+        ? `the key index uses ${humanBytes(index.inUseBytes)} of its ${humanBytes(indexBytes)} of memory`
+        : `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quotaBytes)} are in use`;
       const reason = history.clientCompacts ? `${inUse}, so writes cannot wait for the compaction of a client` : inUse;
       log.record(this.options.keepsOldHistory ? 'compact' : 'compact-early', reason, { revision });
     } else {
@@ -124,7 +125,7 @@ export class SpaceKeeper {
   }
 
   private decide(history: HistorySize): Compaction | undefined {
-    const { member, quota, index } = this.deps;
+    const { member, index } = this.deps;
     const { compactRevision, superseded, backend } = member.store();
     history.sample();
     // Compactions fail while the alarm CORRUPT is active.
@@ -133,9 +134,11 @@ export class SpaceKeeper {
     // A member that is alone can wait as long as for a client. Other members may count the history against their quota.
     const clientCompacts =
       history.clientCompacts || (this.options.keepsOldHistory === true && member.cluster.members.length === 1);
-    const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes: quota.bytes };
+    const { quotaBytes, indexBytes: limitBytes } = compactionLimits(this.deps);
+    const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes };
+    const usage = { inUseBytes: index.inUseBytes, historyBytes: index.historyBytes, limitBytes };
     const view = { samples, clientCompacts, compactRevision, superseded, ...sizes };
-    const forIndex = history.isCompacting ? undefined : decideIndexCompaction(view, index);
+    const forIndex = history.isCompacting ? undefined : decideIndexCompaction(view, usage);
     return forIndex ?? (compactRevision === history.settledRevision ? decideCompaction(view) : undefined);
   }
 

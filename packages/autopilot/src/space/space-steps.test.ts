@@ -6,6 +6,7 @@ import { ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import { HistorySize } from './history-size.ts';
 import { SpaceKeeper, type SpaceKeeperDeps } from './space-keeper.ts';
+import type { VoterLimits } from './voter-limits.ts';
 
 const hourMs = 3_600_000;
 
@@ -19,6 +20,8 @@ function setUp(isLeader = true) {
     compactError: undefined as ErrorSymbol | undefined,
     catchUp: async () => true,
     onCommit: () => {},
+    isLearner: false,
+    voterLimits: { quotaBytes: 1_000, indexBytes: 100 } as VoterLimits | undefined,
   };
   const backend = {
     size: () => state.fileBytes,
@@ -45,6 +48,8 @@ function setUp(isLeader = true) {
   history.finish(store as unknown as MvccStore, 0);
   const member = {
     store: () => current,
+    cluster: { member: () => ({ isLearner: state.isLearner }) },
+    voterLimits: () => state.voterLimits,
     raft: { isLeader },
     alarmedIds: (name: string) => (state.isCorrupt && name === 'CORRUPT' ? [2n] : []),
     catchUp: () => state.catchUp(),
@@ -217,3 +222,15 @@ test('the samples keep the first time of each revision, the present, and one sam
   assert.equal(sample(hourMs - 2, 7), `5@2 6@5 7@6 7@${hourMs + 4}`);
   assert.equal(sample(1, 7), `6@5 7@6 7@${hourMs + 5}`);
 });
+
+for (const [name, changes] of Object.entries({
+  'a voter with smaller limits than the others': { voterLimits: { quotaBytes: 5_000, indexBytes: 500 } },
+  'a voter that does not know the limits of the others': { voterLimits: undefined },
+  'a learner': { isLearner: true },
+}))
+  test(`${name} does not compact for its own quota or memory`, async () => {
+    const { state, index, step } = setUp();
+    Object.assign(state, { inUseBytes: 990, ...changes });
+    Object.assign(index, { inUseBytes: 99, historyBytes: 90 });
+    assert.equal(await step('compact'), '');
+  });

@@ -114,6 +114,7 @@ export class AutopilotFixture {
       store: () => store,
       appliedIndex: () => this.appliedIndex,
       isAuthEnabled: () => false,
+      voterLimits: () => ({ quotaBytes: 0, indexBytes: 0 }),
       isOtherCluster: () => false,
       catchUp: async () => this.reads.shift() ?? true,
       changeAsLeader: async ({ type, nodeId }) => {

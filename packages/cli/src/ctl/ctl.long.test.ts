@@ -220,7 +220,7 @@ test('a person sees sizes, rates and a verdict, unless a format is chosen', asyn
   for (const command of [['defrag'], ['endpoint', 'hashkv']]) {
     assert.match((await ctl(command, { isTerminal })).stderr, /, [\d.]+ \w?B: [\d.]+ \w?B\/s\n$/);
   }
-  assert.match(await output(['endpoint', 'status'], { isTerminal }), /Nothing needs attention/);
+  assert.match(await output(['endpoint', 'status'], { isTerminal }), / runs Quorate \d.*Nothing needs attention/s);
   assert.match(await output(['endpoint', 'status', '-w', 'table'], { isTerminal }), /┘\n$/);
   const { stdout } = await ctl(['endpoint', 'status', '--endpoints=127.0.0.1:1', '--command-timeout=1s'], {
     isTerminal,

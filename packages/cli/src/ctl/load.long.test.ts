@@ -60,6 +60,7 @@ test('top redraws a terminal, and marks the figures as old while the member is d
   const [, fresh = '', old = ''] = stdout.split('\x1b[H');
   assert.equal(code, 0);
   assert.match(fresh, /^.{4}MEMBER.*\n.* leader /);
+  assert.match(fresh, / runs Quorate \d/);
   assert.match(old, /^.{4}These figures are old\..*\n.*MEMBER/);
 });
 

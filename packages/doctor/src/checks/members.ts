@@ -7,6 +7,7 @@ import { disputedMembers } from './data.ts';
 import { decideFirstText, hasOtherHistory, membersOfOtherHistories } from './histories.ts';
 import { isLagging } from './lag.ts';
 import { removeWords, replaceStep } from './replacement.ts';
+import { smallerLimits } from './settings.ts';
 
 /** The autopilot serves no clients on a learner that it is going to promote. */
 const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: ViewedMember): boolean =>
@@ -112,14 +113,23 @@ export function absence(context: Context, member: ViewedMember): Finding[] {
   ];
 }
 
+function promotion({ view, command }: Context, id: bigint): Step[] {
+  const promote = command(view.endpointsWithout(id), `member promote ${id.toString(16)}`);
+  const flags = smallerLimits(view, id).join(' and ');
+  if (flags === '') return [step('Promote it:', promote)];
+  return [
+    step(`Restart it with the ${flags} of the voters. With a smaller limit, it may not hold the data of the cluster.`),
+    view.hasAutopilot ? step('Its autopilot then promotes it.') : step('Promote it:', promote),
+  ];
+}
+
 export function learner(context: Context, member: ViewedMember): Finding[] {
-  const { view, command } = context;
+  const { view } = context;
   const { id, isLearner, presence, clientUrls } = member;
   if (view.isPermanentLearner(member)) return [];
   if (!isLearner || clientUrls.length === 0 || presence === 'down' || presence === 'hangs') return [];
   // Learners return no hash, and have their data from a voter.
   const isDisputed = disputedMembers(context).length > 0;
-  const promote = command(view.endpointsWithout(id), `member promote ${id.toString(16)}`);
   const responder = view.responderOf(id);
   if (responder !== undefined && (!responder.now.hasLeader || isLagging(view, responder))) return [];
   return [
@@ -128,9 +138,7 @@ export function learner(context: Context, member: ViewedMember): Finding[] {
       severity: 'warning',
       summary: `${view.nameOf(id)} is a learner, so it does not count for the majority.`,
       members: [id],
-      steps: [
-        isDisputed ? step('Do not promote it before all members have the same data.') : step('Promote it:', promote),
-      ],
+      steps: isDisputed ? [step('Do not promote it before all members have the same data.')] : promotion(context, id),
     },
   ];
 }

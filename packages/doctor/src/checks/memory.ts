@@ -2,6 +2,7 @@ import { humanBytes } from '@quorate/base';
 import { type Finding, step } from '../finding.ts';
 import { metricsOf } from '../observations.ts';
 import type { Context } from './context.ts';
+import { smallerLimits } from './settings.ts';
 import { compactStep } from './space.ts';
 
 /** A member that installs a snapshot has two indexes. */
@@ -33,12 +34,19 @@ export function checkMemory(context: Context): Finding[] {
     const restart = isRaised
       ? `${view.nameOf(now.id)}, so that it uses the raised memory limit of its container.`
       : 'the members one at a time with a higher memory limit, for their containers or in --memory-limit.';
+    const finding = {
+      code: 'memory-near',
+      severity: isCritical ? 'critical' : 'warning',
+      summary: `${use} ${risk}`,
+      members: [now.id],
+    } as const;
+    if (!isRaised && smallerLimits(view, now.id).includes('--memory-limit')) {
+      const text = `Restart ${view.nameOf(now.id)} with the higher memory limit of the other members, for its container or in --memory-limit.`;
+      return [{ ...finding, steps: [step(text)] }];
+    }
     return [
       {
-        code: 'memory-near',
-        severity: isCritical ? 'critical' : 'warning',
-        summary: `${use} ${risk}`,
-        members: [now.id],
+        ...finding,
         steps: [
           ...(compactsFirst ? [compactStep(context, now.revision)] : []),
           step(`${compactsFirst ? 'If that is not enough, restart' : 'Restart'} ${restart}`),

@@ -1,7 +1,7 @@
 import { compareVersions, type DifferenceId, hasDifference, knownDifferences, parseVersion } from '@quorate/api';
 import { shownName } from '@quorate/text-formats';
 import { idsOf, programOf } from '../cluster-view.ts';
-import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
+import { counted, type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
 import { isFailure, metricsOf, type Responder } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
 
@@ -35,18 +35,15 @@ export function checkReleases(context: Context): Result[] {
 }
 
 function releaseFindings(context: Context, group: readonly [Responder, ...Responder[]]): Finding[] {
-  const { view, command } = context;
+  const { view } = context;
   const { version } = group[0].now;
   const members = idsOf(group);
   const runs = `${view.namesOf(members)} ${members.length === 1 ? 'runs' : 'run'} etcd ${shownName(version)}`;
   const isTooOld = compareVersions(version, oldestSupported) < 0;
-  if (isTooOld || compareVersions(version, firstUnsupported) >= 0) {
+  if (isTooOld || isTooNew(version)) {
     const advice = isTooOld
       ? step('Upgrade the cluster to the newest patch of etcd 3.4 first, one minor version at a time.')
-      : step(
-          'Downgrade the cluster to etcd 3.7 first, one minor version at a time. After this command, restart one member after the other with the older release:',
-          command(view.endpointsWithout(), `downgrade enable 3.${(parseVersion(version)?.[1] ?? 0) - 1}.0`),
-        );
+      : downgradeStep(context, members);
     const summary = `${runs}. Quorate replaces members of etcd 3.4 to 3.7.`;
     return [{ code: 'release-unsupported', severity: 'critical', summary, members, steps: [advice] }];
   }
@@ -66,6 +63,23 @@ function releaseFindings(context: Context, group: readonly [Responder, ...Respon
       steps: [{ ...step(text), details }],
     },
   ];
+}
+
+export const isTooNew = (version: string): boolean =>
+  parseVersion(version) !== undefined && compareVersions(version, firstUnsupported) >= 0;
+
+/** A downgrade lowers the cluster version, which is that of the oldest member, by one minor version. */
+function downgradeStep({ view, command }: Context, members: readonly bigint[]): Step {
+  const versions = view.responders.flatMap(({ now }) => [now.version, `${metricsOf(now)?.clusterVersion}.0`]);
+  const [oldest = firstUnsupported] = versions.filter(parseVersion).sort(compareVersions);
+  if (!isTooNew(oldest))
+    return step(
+      `Restart ${view.namesOf(members)} with Quorate or etcd 3.7, one member at a time. The cluster still has version ${minorOf(oldest)}, so it needs no downgrade. It needs one as soon as all members run etcd 3.8.`,
+    );
+  return step(
+    'Downgrade the cluster to etcd 3.7 first, one minor version at a time. After this command, restart one member after the other with the older release:',
+    command(view.endpointsWithout(), `downgrade enable 3.${(parseVersion(oldest)?.[1] ?? 0) - 1}.0`),
+  );
 }
 
 /** Returns the differences that a later patch of the same minor version has fixed, with the oldest fix first. */

@@ -1,7 +1,7 @@
 import { humanBytes } from '@quorate/base';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, type Step, step } from '../finding.ts';
-import { hasAutopilot, isFailure, metricsOf, type Responder } from '../observations.ts';
+import { hasAutopilot, isFailure, metricsOf, type Reading, type Responder } from '../observations.ts';
 import { criticalQuotaShare, isFragmented, quotaShareMin } from '../thresholds.ts';
 import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
@@ -23,6 +23,14 @@ const pageFillMin = 0.4;
 
 const compactsItself = ({ now }: Responder): boolean => metricsOf(now)?.autopilot?.compacts === true;
 
+/** Returns the largest quota of the voters and of one more member. It is Infinity if one of them has no quota. */
+function largestQuota({ view }: Context, own: Reading): number {
+  const voters = view.responders.map(({ now }) => now).filter(({ isLearner }) => !isLearner);
+  return Math.max(
+    ...[own, ...voters].map(({ quotaBytes }) => (quotaBytes < 0 ? Number.POSITIVE_INFINITY : quotaBytes)),
+  );
+}
+
 /**
  * Estimates the size without history. The estimate is rather too low, because a high one leads to the advice to delete
  * keys.
@@ -34,7 +42,7 @@ function liveBytesOf(context: Context, responder: Responder): number {
   const surveyed = isFailure(prefixes) ? undefined : prefixes.bytes + prefixes.keys * recordOverheadBytes;
   const isCompacted = (compactRevisionOf(context) ?? 0) >= now.revision;
   // Near the quota the autopilot keeps the history smaller than the free space, unless a client compacts.
-  const withoutHistory = isCompacted ? inUse : compactsItself(responder) ? 2 * inUse - now.quotaBytes : 0;
+  const withoutHistory = isCompacted ? inUse : compactsItself(responder) ? 2 * inUse - largestQuota(context, now) : 0;
   if (surveyed === undefined) return Math.min(inUse, Math.max(0, withoutHistory));
   // A compaction may still run, or have left pages that are almost empty.
   return Math.min(inUse, Math.max(surveyed, Math.min(withoutHistory, surveyed / pageFillMin)));
@@ -79,7 +87,12 @@ function compactRevisionOf({ view, observations: { hashes } }: Context): number 
 function fullDatabase(context: Context): Finding[] {
   const { view } = context;
   const alarmed = alarmsOf(context, 'NOSPACE').map(({ memberId }) => memberId);
-  const byShare = view.responders.toSorted((a, b) => quotaShare(context, b) - quotaShare(context, a));
+  // A learner with the autopilot raises no alarm, and is not promoted while its smaller quota is full.
+  const isHarmless = (one: Responder) =>
+    one.now.isLearner && hasAutopilot(one) && one.now.quotaBytes < largestQuota(context, one.now);
+  const byShare = view.responders
+    .filter((one) => !isHarmless(one))
+    .toSorted((a, b) => quotaShare(context, b) - quotaShare(context, a));
   const near = byShare.filter((responder) => quotaShare(context, responder) >= quotaShareMin);
   const [fullest] = byShare;
   if (fullest === undefined || (alarmed.length === 0 && near.length === 0)) return [];
@@ -89,8 +102,10 @@ function fullDatabase(context: Context): Finding[] {
   const isLive = near.some((responder) => shareOf(liveBytesOf(context, responder), responder) >= quotaShareMin);
   // Until the database is full, the autopilot leaves the history to a client that compacts.
   const isCertain = alarmed.length > 0 || !compactsItself(fullest);
-  const cause = `${size}.${isLive && isCertain ? ' The current keys take that space, not their history.' : ''}`;
-  const steps = isLive ? deleteSteps(context, alarmed) : releaseSteps(context, alarmed);
+  const raise = raiseSteps(context, near, alarmed);
+  const liveText = isLive && isCertain ? ' The current keys take that space, not their history.' : '';
+  const cause = `${size}.${raise === undefined ? liveText : ' Other members have a larger quota, with enough space.'}`;
+  const steps = raise ?? (isLive ? deleteSteps(context, alarmed) : releaseSteps(context, alarmed));
   if (alarmed.length > 0) {
     const summary = `The alarm NOSPACE is active, so puts fail. ${cause}`;
     return [{ code: 'alarm-nospace', severity: 'critical', summary, members: alarmed, steps }];
@@ -99,6 +114,20 @@ function fullDatabase(context: Context): Finding[] {
   const severity = share >= criticalQuotaShare ? 'critical' : 'warning';
   const summary = `The database is ${Math.floor(100 * share)}% full. ${cause}`;
   return [{ code: 'quota-near', severity, summary, members: idsOf(near), steps }];
+}
+
+/** Returns undefined unless the full members only lack the quota that another voter has. */
+function raiseSteps(context: Context, near: readonly Responder[], alarmed: readonly bigint[]): Step[] | undefined {
+  const { view } = context;
+  const [fullest] = near;
+  if (fullest === undefined) return undefined;
+  const quotaBytes = largestQuota(context, fullest.now);
+  const isEnough = (one: Responder) =>
+    one.now.quotaBytes < quotaBytes && (quotaShare(context, one) * one.now.quotaBytes) / quotaBytes < quotaShareMin;
+  if (!near.every(isEnough)) return undefined;
+  const flag = `--quota-backend-bytes=${Number.isFinite(quotaBytes) ? quotaBytes : -1}`;
+  const order = near.length > 1 ? ', one at a time' : '';
+  return [step(`Restart ${view.namesOf(idsOf(near))} with ${flag}${order}.`), ...alarmSteps(context, alarmed)];
 }
 
 /** The shell rejects the placeholder: only a person knows which keys can go. */

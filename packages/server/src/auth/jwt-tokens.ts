@@ -1,6 +1,7 @@
 import { decodeBase64, encodeBase64 } from '@quorate/api';
-import { type Clock, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { type Clock, emptyBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { CurrentPassword, Identity } from '@quorate/state-machine';
+import type { Secret } from '../membership/settings/own-settings.ts';
 import type { AuthenticatedUser, IssueResult, TokenProvider } from './token-provider.ts';
 
 /** The keys that sign and verify a member's tokens. */
@@ -42,6 +43,14 @@ export class JwtTokens implements TokenProvider {
     this.deps = deps;
     this.keys = keys;
     this.ttlMs = ttlMs;
+  }
+
+  get secret(): Secret {
+    const { keys } = this;
+    return {
+      sign: (text) => keys.sign && encodeBase64(keys.sign(utf8ToBytes(text))),
+      verify: (text, signature) => keys.verify(utf8ToBytes(text), decodeBase64(signature) ?? emptyBytes),
+    };
   }
 
   generatePrefix(): string {

@@ -1,5 +1,6 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { CurrentPassword, Identity, TokenObserver } from '@quorate/state-machine';
+import type { Secret } from '../membership/settings/own-settings.ts';
 
 /** The user whose authentication was applied from the log. */
 export interface AuthenticatedUser {
@@ -15,6 +16,8 @@ export type IssueResult = { readonly token: string } | { readonly refused: Error
 
 /** Issues and verifies one type of token. */
 export interface TokenProvider extends TokenObserver {
+  /** The key of the tokens, which all members must share. */
+  readonly secret?: Secret;
   /**
    * Returns the random part of a simple token. The member generates this part before it proposes the log entry, and the
    * entry contains the part.

@@ -113,6 +113,8 @@ export interface MemberConfig extends HttpSettings {
    * The member has neither a retention nor the autopilot, and compacts only to stay within its quota and its memory.
    */
   readonly compactsAtQuota?: boolean;
+  /** @internal The retention is set, and is 0. */
+  readonly keepsAllHistory?: boolean;
   /**
    * The error in the retention of automatic compaction, or an empty string. A member with this error does not start.
    */
@@ -246,12 +248,14 @@ function readMemoryLimit(read: SettingReader): number | undefined {
 function readCompaction(
   read: SettingReader,
   extra: ConfigExtra,
-): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem' | 'compactsAtQuota'> {
+): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem' | 'compactsAtQuota' | 'keepsAllHistory'> {
   const mode = read.text('auto-compaction-mode');
   if (mode !== 'periodic' && mode !== 'revision') refuse(`unknown auto-compaction-mode "${mode}"`);
   if (extra.compactsAtQuota && !read.isSet('auto-compaction-retention') && !read.bool('autopilot'))
     return { autoCompaction: undefined, autoCompactionProblem: '', compactsAtQuota: true };
   const policy = parseCompactionPolicy(mode, read.text('auto-compaction-retention'));
+  if (policy === undefined && read.isSet('auto-compaction-retention'))
+    return { autoCompaction: undefined, autoCompactionProblem: '', keepsAllHistory: true };
   return policy !== undefined && 'problem' in policy
     ? { autoCompaction: undefined, autoCompactionProblem: policy.problem }
     : { autoCompaction: policy, autoCompactionProblem: '' };

@@ -29,7 +29,9 @@ function memberOf(memberId: bigint, requests: number): ClusterLoad {
     return url === 'nonsense' ? '{"total":{}}' : memberOf(11n, 20).handle(request);
   };
   const counter = { report: () => load as MemberLoad };
-  return new ClusterLoad({ counter, peerClient: { load: ask }, memberId, members: () => members });
+  const settings = { respond: () => ({ settings: {} }) };
+  const releases = { readEtcdRelease: async () => '3.6.5' };
+  return new ClusterLoad({ counter, settings, releases, peerClient: { load: ask }, memberId, members: () => members });
 }
 
 test('a member adds up the reports of its peers, and lists those that give none', async () => {
@@ -41,6 +43,7 @@ test('a member adds up the reports of its peers, and lists those that give none'
       ...['e the response is not a report of the load', 'f another member listens at this URL'],
     ],
   );
+  assert.partialDeepStrictEqual(report.members[2], { etcdRelease: '3.6.5' });
   assert.deepEqual([report.answeredBy, report.total], ['a', rates(21)]);
   assert.deepEqual(report.clients, [{ name: 'user a', address: '', agent: '', ...rates(21) }]);
 });

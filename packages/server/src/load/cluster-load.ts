@@ -2,6 +2,8 @@ import type { LoadMember, LoadRequest, LoadResponse, MemberInfo, MemberLoad } fr
 import { messageOf } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { memberIdText } from '@quorate/state-machine';
+import type { SettingsMonitor } from '../membership/settings/settings-monitor.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import type { LoadCounter, LoadQuery } from './load-counter.ts';
 import { invalidRequest, loadQueryOf, parseFields } from './load-requests.ts';
 import { mergeTables } from './tally.ts';
@@ -9,6 +11,8 @@ import { mergeTables } from './tally.ts';
 export interface ClusterLoadDeps {
   readonly counter: Pick<LoadCounter, 'report'>;
   readonly peerClient: Pick<PeerClient, 'load'>;
+  readonly settings: Pick<SettingsMonitor, 'respond'>;
+  readonly releases: Pick<MemberReleases, 'readEtcdRelease'>;
   readonly memberId: bigint;
   readonly members: () => readonly MemberInfo[];
 }
@@ -16,6 +20,8 @@ export interface ClusterLoadDeps {
 /** It names the member that is asked, because another process may listen at its URL. */
 interface PeerRequest extends LoadRequest {
   readonly member: string;
+  /** With this field, the request asks for the settings instead of the load. */
+  readonly settingProofs?: object;
 }
 
 export const peerTimeoutMs = 1000;
@@ -36,14 +42,15 @@ export class ClusterLoad {
 
   /** Answers another member. @throws CodedError for an invalid request */
   handle(request: string): string {
-    const { counter, memberId } = this.deps;
+    const { counter, settings, memberId } = this.deps;
     const fields = parseFields<PeerRequest>(request);
     if (fields.member !== memberIdText(memberId)) throw invalidRequest('another member listens at this URL');
+    if (fields.settingProofs !== undefined) return JSON.stringify(settings.respond(fields.settingProofs));
     return JSON.stringify(counter.report(loadQueryOf(fields)));
   }
 
   private async describe(member: MemberInfo, query: LoadQuery): Promise<LoadMember> {
-    const { counter, peerClient, memberId } = this.deps;
+    const { counter, peerClient, releases, memberId } = this.deps;
     const { name, isLearner, peerUrls, clientUrls } = member;
     const identity = { id: memberIdText(member.id), name, isLearner, peerUrls, clientUrls };
     if (member.id === memberId) return { ...identity, state: 'reporting', load: counter.report(query) };
@@ -54,7 +61,9 @@ export class ClusterLoad {
     };
     try {
       const load = await Promise.any(peerUrls.map(ask));
-      return load === undefined ? { ...identity, state: 'unsupported' } : { ...identity, state: 'reporting', load };
+      if (load !== undefined) return { ...identity, state: 'reporting', load };
+      const etcdRelease = await releases.readEtcdRelease(member.id);
+      return { ...identity, state: 'unsupported', ...(etcdRelease !== undefined && { etcdRelease }) };
     } catch (error) {
       return { ...identity, state: 'unreachable', problem: messageOf((error as AggregateError).errors[0] ?? error) };
     }

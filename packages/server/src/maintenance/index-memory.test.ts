@@ -9,13 +9,14 @@ import { IndexMemory } from './index-memory.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 
 /** Watches an index that may take 10,000 bytes, and that has the key `old`. */
-function watch(history?: { isCompacting: boolean }, indexBytes = 10_000) {
+function watch(history?: { isCompacting: boolean }, indexBytes = 10_000, voterBytes = indexBytes) {
   const { logger, lines, fields } = new MaintenanceSetup();
   const index = { historyBytes: 0, find: (key: Uint8Array) => Number(utf8FromBytes(key) === 'old') };
   const store = { indexBytes: 0, index, superseded: { bytes: 0 } };
   const lessor = { size: 0 };
   const deps = { logger, lessor, history, metrics: new MetricsRegistry(), store: () => store as unknown as MvccStore };
-  const memory = new IndexMemory(deps, { indexBytes, limitBytes: 2 * indexBytes });
+  const voterLimits = () => ({ quotaBytes: 0, indexBytes: voterBytes });
+  const memory = new IndexMemory({ ...deps, voterLimits }, { indexBytes, limitBytes: 2 * indexBytes });
   const at = (bytes: number) => {
     store.indexBytes = bytes;
     memory.entriesApplied();
@@ -85,4 +86,11 @@ test('a grant and the put of a new key grow the index, in any branch of a transa
     [leaseGrant, leaseRevoke, deleteRange].map((field) => memory.growsBy(field, new Uint8Array(0))),
     [true, false, false],
   );
+});
+
+test('a member with less memory than the voters refuses keys at once, because no compaction comes', () => {
+  const { store, at, fields } = watch({ isCompacting: false }, 10_000, 50_000);
+  store.index.historyBytes = 9_000;
+  assert.equal(at(10_000), 'none,used up');
+  assert.match(JSON.stringify(fields), /restart the member with a higher memory limit/);
 });

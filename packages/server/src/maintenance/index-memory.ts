@@ -1,4 +1,4 @@
-import type { HistorySize } from '@quorate/autopilot';
+import type { HistorySize, VoterLimits } from '@quorate/autopilot';
 import { type Logger, limitRemedies } from '@quorate/base';
 import type { Lessor, MvccStore } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
@@ -13,6 +13,7 @@ export interface IndexMemoryDeps {
   readonly lessor: Pick<Lessor, 'size'>;
   /** It is undefined unless the autopilot compacts. */
   readonly history: Pick<HistorySize, 'isCompacting'> | undefined;
+  readonly voterLimits?: () => VoterLimits | undefined;
 }
 
 const leaseBytes = 400;
@@ -62,6 +63,12 @@ export class IndexMemory implements MemberPart {
     return this.budget.indexBytes;
   }
 
+  /** Tells whether this member compacts when its index is full. It does not if most voters have more memory. */
+  private get compacts(): boolean {
+    const { history, voterLimits } = this.deps;
+    return history !== undefined && (voterLimits?.()?.indexBytes ?? 0) <= this.limitBytes;
+  }
+
   start(): void {
     this.entriesApplied();
   }
@@ -70,7 +77,7 @@ export class IndexMemory implements MemberPart {
     const { indexBytes, limitBytes } = this.budget;
     if (!Number.isFinite(indexBytes)) return;
     const bytes = this.inUseBytes;
-    const lastingBytes = this.deps.history === undefined ? bytes : bytes - this.historyBytes;
+    const lastingBytes = this.compacts ? bytes - this.historyBytes : bytes;
     const threshold = (share: number, wasAbove: boolean) => indexBytes * share * (wasAbove ? endShare : 1);
     const isHigh = bytes >= threshold(warningShare, this.level !== 'normal');
     const level = lastingBytes >= threshold(1, this.level === 'full') ? 'full' : isHigh ? 'high' : 'normal';
@@ -78,10 +85,9 @@ export class IndexMemory implements MemberPart {
     this.level = level;
     const { logger } = this.deps;
     const fields = { 'index-bytes': bytes, 'index-limit-bytes': indexBytes, 'memory-limit-bytes': limitBytes };
-    const hint =
-      this.deps.history === undefined
-        ? limitRemedies['key-index']
-        : 'The member compacts the history by itself. If this warning stays, raise the memory limit, or delete keys.';
+    const hint = this.compacts
+      ? 'The member compacts the history by itself. If this warning stays, restart the member with a higher memory limit, or delete keys.'
+      : limitRemedies['key-index'];
     if (level === 'full') logger.error('the key index has used up its memory; refusing new keys', { ...fields, hint });
     else if (level === 'high') logger.warn('the key index uses more than half of its memory', { ...fields, hint });
     else logger.info('the key index has enough memory again', fields);
@@ -91,7 +97,7 @@ export class IndexMemory implements MemberPart {
   availability(): 'available' | 'after-compaction' | 'none' {
     if (this.level === 'normal') return 'available';
     // A compaction frees the memory after its entry is applied.
-    if (this.level === 'full') this.entriesApplied();
+    if (this.level === 'full' || !this.compacts) this.entriesApplied();
     if (this.level === 'full') return 'none';
     const { history, store } = this.deps;
     if (history === undefined || this.inUseBytes < this.limitBytes) return 'available';

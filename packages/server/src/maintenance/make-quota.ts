@@ -1,6 +1,6 @@
 import { freeShare, type HistorySize } from '@quorate/autopilot';
 import { humanBytes, type Logger, type Metrics } from '@quorate/base';
-import { type MvccStore, Quota } from '@quorate/state-machine';
+import { type MvccStore, Quota, quotaBytesOf } from '@quorate/state-machine';
 import type { MemberConfig } from '../config/config.ts';
 
 /** A larger quota logs a warning, as in etcd. */
@@ -19,6 +19,7 @@ export function makeQuotas(
   { quotaBytes, autopilot }: MemberConfig,
   store: () => MvccStore,
   history: HistorySize | undefined,
+  voterQuotaBytes: () => number = () => 0,
 ): { readonly quota: Quota; readonly applyQuota: Quota } {
   const backend = () => store().backend;
   // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it
@@ -30,7 +31,10 @@ export function makeQuotas(
     const quota = makeQuota(deps, size, quotaBytes, costShareMax, () => neededBytes(store()));
     return { quota, applyQuota: quota };
   }
-  const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
+  const ownBytes = quotaBytesOf(quotaBytes);
+  // The history may fill the quota of the voters, because a smaller quota does not compact it.
+  const scale = () => (ownBytes < voterQuotaBytes() ? ownBytes / voterQuotaBytes() : 1);
+  const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), (scale() * inUseBytes) / 2);
   return {
     quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes, costShareMax),
     applyQuota: new Quota(() => history.liveBytes(backend().sizeInUse()), quotaBytes, costShareMax),

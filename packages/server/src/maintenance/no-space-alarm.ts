@@ -10,6 +10,8 @@ export interface NoSpaceAlarmDeps {
   readonly logger: Logger;
   readonly memberId: bigint;
   readonly quota: Quota;
+  /** Tells whether this member runs the autopilot and is no voter yet. Its quota must not stop the cluster's writes. */
+  readonly isJoining?: () => boolean;
 }
 
 /** The limit of calls that wait for the alarm. Further calls fail before it is raised. */
@@ -27,7 +29,8 @@ export class NoSpaceAlarm {
 
   /** Logs that a write was applied although the database is above its quota, and raises the alarm. */
   quotaExceeded(): void {
-    const { logger, quota } = this.deps;
+    const { logger, quota, isJoining } = this.deps;
+    if (isJoining?.()) return;
     logger.warn('message exceeded backend quota; raising alarm', { 'quota-size-bytes': quota.bytes });
     this.raise(() => {});
   }

@@ -8,7 +8,7 @@ import { featureGates } from '../config/flag-table.ts';
 import type { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';
-import { etcdVersion } from '../version.ts';
+import { etcdVersion, quorateVersion } from '../version.ts';
 
 interface MeasuredMember {
   readonly memberId: bigint;
@@ -42,6 +42,9 @@ export function registerMemberMetrics(
     .gauge('etcd_server_version', "Which version is running. 1 for 'server_version' label with current version.", {
       server_version: etcdVersion,
     })
+    .set(1);
+  metrics
+    .gauge('quorate_build_info', '1 for the release of Quorate that the member runs.', { version: quorateVersion })
     .set(1);
   metrics
     .gauge('etcd_server_id', "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", {

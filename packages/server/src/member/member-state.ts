@@ -47,6 +47,8 @@ export class MemberState {
   private closeTimer: Timer | undefined;
   /** Tells whether the member lacks the memory for the history that slow readers keep. */
   lacksMemory: () => boolean = () => false;
+  /** Returns the quota that most voters have, or 0 while it is unknown. */
+  voterQuotaBytes: () => number = () => 0;
   /** Returns the size that the data can still grow by before the alarm NOSPACE. */
   roomBytes: () => number = () => Number.POSITIVE_INFINITY;
 

@@ -2,6 +2,7 @@ import {
   canonicalEncoding,
   type ErrorSymbol,
   encodeInstanceField,
+  encodeReleaseField,
   etcdserverpb,
   GrpcStatus,
   memberProblemText,
@@ -15,7 +16,7 @@ import { failAtDamage } from '../calls/damaged-pages.ts';
 import { decodeRequest, failCall, replyMessage } from '../calls/responses.ts';
 import type { Digest } from '../contracts/member-deps.ts';
 import { RequestField } from '../replica/proposals.ts';
-import { etcdVersion } from '../version.ts';
+import { etcdVersion, quorateVersion } from '../version.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { type DowngradeSource, serveDowngrade } from './downgrade.ts';
 import type { MemberContext } from './member-context.ts';
@@ -154,10 +155,10 @@ function serveStatus(
     dbSizeQuota: source.quotaBytes(),
     downgradeInfo: etcdserverpb.DowngradeInfo.create({ enabled, targetVersion }),
   });
-  const instance = asksForInstance ? source.instanceId() : undefined;
-  if (instance === undefined) replyMessage(call, etcdserverpb.StatusResponse, status);
+  if (!asksForInstance) replyMessage(call, etcdserverpb.StatusResponse, status);
   else {
-    const bytes = concatBytes([etcdserverpb.StatusResponse.encode(status), encodeInstanceField(instance)]);
+    const extension = [encodeInstanceField(source.instanceId() ?? ''), encodeReleaseField(quorateVersion)];
+    const bytes = concatBytes([etcdserverpb.StatusResponse.encode(status), ...extension]);
     call.reply(bytes, 0, bytes.length);
   }
 }

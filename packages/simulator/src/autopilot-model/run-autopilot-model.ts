@@ -9,6 +9,7 @@ import { hasResolved } from '../has-resolved.ts';
 import type { SimulatedNode } from '../member/simulated-node.ts';
 import { AddressFaults } from './address-faults.ts';
 import { DataFaults, marker } from './data-faults.ts';
+import { DifferingSettings } from './differing-settings.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
 import { SecondClusters } from './second-clusters.ts';
 
@@ -30,6 +31,7 @@ class AutopilotModel {
   private readonly faults: DataFaults;
   private readonly rpc: RpcClient;
   private readonly others: SecondClusters;
+  private readonly settings: DifferingSettings;
   private operation = 'form';
 
   constructor(seed: number, deps: SimulationDeps) {
@@ -47,6 +49,7 @@ class AutopilotModel {
     };
     this.faults = new DataFaults(this.piloted);
     this.others = new SecondClusters(this.piloted);
+    this.settings = new DifferingSettings(this.piloted);
     this.rpc = new RpcClient('writer', this.piloted.cluster.network);
   }
 
@@ -69,6 +72,7 @@ class AutopilotModel {
     const [, name, action] = /(\w+) \w+: autopilot (\w+)/.exec(line) ?? [];
     const node = cluster.nodes.find((each) => each.name === name);
     if (node === undefined) return;
+    this.settings.observe(node, line);
     const history = piloted.historyOf(node.disk);
     if (action === 'forms')
       piloted.check('one cluster', history.acknowledged.size === 0, `after the first write: ${line}`);
@@ -104,6 +108,7 @@ class AutopilotModel {
     if (piloted.members.length >= 3) await faults.takeImage(pick(random, piloted.members));
     await piloted.settle();
     for (let i = 0; i < operationCount; i++) await this.operate();
+    if (chance(random, 0.3)) await this.differ();
     if (chance(random, 0.4)) await this.recover();
     if (chance(random, 0.6)) await this.changeAddresses();
     piloted.isCalm = true;
@@ -135,6 +140,16 @@ class AutopilotModel {
     piloted.cluster.trace.add('operator', name);
     await run();
     piloted.check(name, true, '');
+  }
+
+  private async differ(): Promise<void> {
+    const { piloted, settings } = this;
+    const { members, cluster, random, hasToken } = piloted;
+    const joins = hasToken && members.length < votersMax && (members.length === 1 || chance(random, 0.5));
+    this.operation = joins ? 'smaller joiner' : 'smaller voter';
+    cluster.trace.add('operator', this.operation);
+    await (joins ? settings.join(cluster.nodes[members.length] as SimulatedNode) : settings.restartVoter());
+    piloted.check(this.operation, true, '');
   }
 
   /** It comes last, because a restored cluster no longer has the ids of the flags. */

@@ -288,6 +288,8 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
       callPeer(network, node, nodeAt(url), timeoutMs, ({ member, waiting }) =>
         (member?.peerRequestHandler ?? waiting)?.autopilot?.(request),
       ),
+    load: (url, request, timeoutMs) =>
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.load(request)),
     speed: (url, timeoutMs) => gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.speed()),
     leaseTimes: (url, request, timeoutMs) =>
       gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) =>

@@ -5,7 +5,7 @@ export { type Divergence, divergenceBy } from './divergence.ts';
 export { EntryChecks } from './entry-checks.ts';
 export { invalidTextsIn } from './invalid-texts.ts';
 export { applyMembershipEntry, mayChangeMembership } from './membership-entry.ts';
-export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
+export { defaultQuotaBytes, leaseCost, putCost, Quota, quotaBytesOf, txnCost } from './quota.ts';
 export { entriesAfter, entriesInDoubt, isNeededForRewind, rewindToIndex } from './rewind.ts';
 export { readShortLength } from './short-length.ts';
 export * from './types.ts';

@@ -6,6 +6,11 @@ const keyValueOverhead = 256;
 export const leaseCost = 64;
 export const defaultQuotaBytes = 2 * 1024 * 1024 * 1024;
 
+/** Returns the quota for a value of `--quota-backend-bytes`. Infinity means that there is no quota. */
+export function quotaBytesOf(configuredBytes: number): number {
+  return configuredBytes < 0 ? Number.POSITIVE_INFINITY : configuredBytes || defaultQuotaBytes;
+}
+
 /** Returns the size in bytes that the quota counts for a put. */
 export function putCost(keyLength: number, valueLength: number): number {
   return keyValueOverhead + keyLength + valueLength;
@@ -59,8 +64,7 @@ export class Quota {
   constructor(size: () => number, configuredBytes: number, costShareMax = 1, neededSize = size) {
     this.size = size;
     this.neededSize = neededSize;
-    this.bytes =
-      configuredBytes === 0 ? defaultQuotaBytes : configuredBytes < 0 ? Number.POSITIVE_INFINITY : configuredBytes;
+    this.bytes = quotaBytesOf(configuredBytes);
     this.costMax = costShareMax * this.bytes;
   }
 

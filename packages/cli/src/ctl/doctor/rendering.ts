@@ -1,4 +1,4 @@
-import { type Diagnosis, type PrefixSize, reportLines, statusOf } from '@quorate/doctor';
+import { type Diagnosis, type PrefixSize, programText, reportLines, statusOf } from '@quorate/doctor';
 import { textField } from '@quorate/transfer';
 import { jsonLine, type Rendering } from '../../command-line/output.ts';
 
@@ -33,6 +33,7 @@ function reportObject({ status, view, findings, confirmed, skipped, prefixes }: 
       ...known,
       endpoint,
       version,
+      program: programText(responder),
       isLeader,
       ...log,
       bytes,

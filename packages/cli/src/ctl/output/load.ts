@@ -11,6 +11,7 @@ import {
   sortLoad,
 } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
+import { programsSentence, reportedProgramText } from '@quorate/doctor';
 import { printable } from '@quorate/text-formats';
 import { alignColumns } from '../../command-line/table.ts';
 import { localTime } from '../../local-time.ts';
@@ -117,11 +118,12 @@ function roleOf(member: LoadMember): string {
   return member.load.leader === member.id ? 'leader' : 'follower';
 }
 
-/** Tells which load the tables lack. */
+/** Tells which programs the members run, and which load the tables lack. */
 function notes(members: readonly LoadMember[], reporting: readonly Reporting[]): string[] {
   const hasLeader = reporting.some(({ load }) => load.leader !== '');
   return [
     ...(hasLeader ? [] : ['No member knows a leader, so writes fail. Run: quorate ctl doctor']),
+    ...programNote(members),
     ...members.flatMap((member) => {
       const name = nameOf(member);
       if (member.state === 'unreachable')
@@ -130,6 +132,16 @@ function notes(members: readonly LoadMember[], reporting: readonly Reporting[]):
       return member.load.isCounting ? [] : `${name} runs with --count-load=false. The tables lack its requests.`;
     }),
   ];
+}
+
+/** A column for the programs would make the table wider than 80 characters. */
+function programNote(members: readonly LoadMember[]): string[] {
+  if (!members.some((member) => member.state === 'reporting' && member.load.release !== undefined)) return [];
+  const known = members.flatMap((member) => {
+    const program = reportedProgramText(member);
+    return program === undefined ? [] : { name: nameOf(member), program };
+  });
+  return [programsSentence(known)];
 }
 
 function rateSection<Row extends LoadRow>(

@@ -1,6 +1,14 @@
-import type { etcdserverpb } from '@quorate/api';
+import type { etcdserverpb, InstanceStatus } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
-import { isFragmented, lagMin, quotaShareMin, reportsUnhealthy } from '@quorate/doctor';
+import {
+  etcdText,
+  isFragmented,
+  lagMin,
+  programsSentence,
+  quorateText,
+  quotaShareMin,
+  reportsUnhealthy,
+} from '@quorate/doctor';
 import { printable } from '@quorate/text-formats';
 import { tolerance } from '../../quorum-text.ts';
 import type { Answer } from './endpoints.ts';
@@ -34,6 +42,16 @@ export function verdict(answers: readonly Status[], failed: readonly string[] = 
     problems.push(`${endpoint} has sent no status: check that its member runs and can be reached.`);
   const isWell = problems.length === 0 && first.response.leader !== 0n;
   return [...health.summary, leadership(first, leader), ...(isWell ? ['Nothing needs attention.'] : problems)];
+}
+
+/** Tells which program runs at each endpoint. The column `version` cannot, because Quorate reports one of etcd. */
+export function programsLine(answers: readonly Answer<InstanceStatus>[]): string {
+  const members = answers.map(({ endpoint, response: { release, instance, version } }) => ({
+    name: endpoint,
+    // A preview build reports only the instance id.
+    program: release === undefined && instance === '' ? etcdText(version) : quorateText(release),
+  }));
+  return programsSentence(members);
 }
 
 function healthOf(

@@ -1,4 +1,4 @@
-import { etcdserverpb, services } from '@quorate/api';
+import { etcdserverpb, instanceStatus, services } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import type { Client } from '@quorate/client';
 import { endpointAddress, formatDuration, printable } from '@quorate/text-formats';
@@ -13,10 +13,10 @@ import {
   healthRendering,
   statusRendering,
 } from '../output/endpoints.ts';
-import { leaderOf, type Membership, verdict } from '../output/verdict.ts';
+import { leaderOf, type Membership, programsLine, verdict } from '../output/verdict.ts';
 import { type Session, withSession } from '../session.ts';
 
-const { Status, HashKV, Alarm } = services.Maintenance.methods;
+const { HashKV, Alarm } = services.Maintenance.methods;
 const { Range } = services.KV.methods;
 const { MemberList } = services.Cluster.methods;
 const { AlarmType } = etcdserverpb;
@@ -155,13 +155,17 @@ async function readMembership(
 
 export async function status(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
-    const { answers, failed, error } = await askAll(session, 'status', (client) => session.tryCall(client, Status, {}));
+    const { answers, failed, error } = await askAll(session, 'status', (client) =>
+      session.tryCall(client, instanceStatus, {}),
+    );
     session.print(statusRendering(answers, session.isHex));
     const { stdout } = session.program;
     if (stdout.isTTY === true && !session.flags.isSet('write-out')) {
       const asked = answers.map(({ endpoint }) => endpoint);
       const warning = await compareClusters(session, asked, failed);
-      stdout.write(`\n${warning ?? verdict(answers, failed, await readMembership(session, answers)).join('\n')}\n`);
+      const lines =
+        warning === undefined ? verdict(answers, failed, await readMembership(session, answers)) : [warning];
+      stdout.write(`\n${[...(answers.length > 0 ? [programsLine(answers)] : []), ...lines].join('\n')}\n`);
     }
     if (error !== undefined) throw new SilentExit(exitCodes.failure);
   });

@@ -1,5 +1,5 @@
 import type { MemberLoad } from '@quorate/api';
-import { type Reading, statusOf, type ViewedMember } from '@quorate/doctor';
+import { programText, type Reading, reportedProgramText, statusOf, type ViewedMember } from '@quorate/doctor';
 import { useState } from 'preact/hooks';
 import { DashboardLink } from '../monitor/dashboard-link.tsx';
 import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
@@ -99,10 +99,19 @@ function roleOf({ member, examination: { view } }: MemberProps): 'Leader' | 'Fol
   return member.id === leader ? 'Leader' : 'Follower';
 }
 
+/** The page of a member knows the programs of its peers from the report of the load. */
+function programOf({ member, examination }: MemberProps): string | undefined {
+  const responder = examination.view.responderOf(member.id);
+  const reported = loadOf(examination)?.members.find(({ id }) => id === member.id.toString(16));
+  const program = (responder && programText(responder)) ?? (reported && reportedProgramText(reported));
+  return program ?? (responder?.now.version && `version ${responder.now.version}`);
+}
+
 function MemberCard({ onOpen, ...props }: MemberProps & { readonly onOpen: (action: MemberAction) => void }) {
   const { member, examination } = props;
   const now = examination.view.responderOf(member.id)?.now;
   const role = roleOf(props);
+  const program = programOf(props);
   const leader = examination.view.members.find((one) => roleOf({ member: one, examination }) === 'Leader');
   const problem = isMissing(member) ? 'Unreachable' : now?.hasLeader === false ? 'Without leader' : undefined;
   return (
@@ -115,7 +124,7 @@ function MemberCard({ onOpen, ...props }: MemberProps & { readonly onOpen: (acti
         {problem && <span class="badge critical">{problem}</span>}
         <span class="quiet mono">{member.id.toString(16)}</span>
         <span class="quiet mono">{member.clientUrls.join(', ')}</span>
-        {now?.version && <span class="quiet">version {now.version}</span>}
+        {program && <span class="quiet">{program}</span>}
       </div>
       {now === undefined ? <MissingStatus member={member} /> : <MemberFacts {...props} now={now} />}
       <MemberActions {...props} isFollower={role === 'Follower'} leader={leader} onOpen={onOpen} />

@@ -37,6 +37,7 @@ export function reportedReading(member: LoadMember, load: MemberLoad, own: Metri
         ? missing
         : {
             isQuorate: true,
+            release: load.release,
             autopilot,
             keys: load.keys,
             isUnhealthy: load.isUnhealthy === true,

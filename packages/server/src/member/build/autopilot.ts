@@ -13,7 +13,7 @@ import type { RequestParts } from './requests.ts';
 
 type Parts = ReplicationParts & ClusterParts & RequestParts;
 
-function pilotedMember(context: PartContext, { changes, instanceMonitor, compare }: Parts): PilotedMember {
+function pilotedMember(context: PartContext, { changes, instanceMonitor, compare, settings }: Parts): PilotedMember {
   const { config, state, instance, replica, memberId, clusterId, cluster, appliedIndex, store } = context;
   return {
     ...{ memberId, clusterId, cluster, appliedIndex, store, raft: replica },
@@ -25,6 +25,7 @@ function pilotedMember(context: PartContext, { changes, instanceMonitor, compare
     ...alarmCalls(state.alarms, replica),
     hasForked: (urls) => instanceMonitor.hasForked(urls),
     describeMembers: async () => (await compare()).evidence,
+    voterLimits: () => settings.voterLimits,
     isWorking: (id) => replica.isWorking(id),
   };
 }

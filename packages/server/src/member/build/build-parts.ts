@@ -36,7 +36,7 @@ export function inLifecycleOrder(parts: MemberParts): MemberPart[] {
   // These parts start before Raft, so that they see its first events. They stop before Raft, so that they do not
   // react to the proposals that fail in a stop.
   const usersOfRaft = [
-    ...[parts.directoryMonitor, parts.spaceChecks, parts.access, parts.peers],
+    ...[parts.directoryMonitor, parts.spaceChecks, parts.access, parts.peers, parts.settings],
     // The member may publish its URLs only after the guard has seen that the log is complete.
     parts.lostLogGuard,
     // The handover of the leases begins after the leadership has promoted the lessor.

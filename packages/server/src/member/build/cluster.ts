@@ -11,6 +11,8 @@ import { InstanceHandler } from '../../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../../membership/instance/instance-monitor.ts';
 import { OtherHistories } from '../../membership/instance/other-histories.ts';
 import { MembershipChanges } from '../../membership/membership-changes.ts';
+import { ownSettings } from '../../membership/settings/own-settings.ts';
+import { SettingsMonitor } from '../../membership/settings/settings-monitor.ts';
 import { ClusterVersions } from '../../membership/versions/cluster-versions.ts';
 import { DivergenceReports } from '../../membership/versions/divergence-reports.ts';
 import { InvalidTextEntries } from '../../membership/versions/invalid-text-entries.ts';
@@ -24,11 +26,12 @@ import type { ReplicationParts } from './replication.ts';
 
 export type ClusterParts = Readonly<ReturnType<typeof buildCluster>>;
 
-/** Builds the parts that know the other members: their addresses, their releases and their histories. */
+/** Builds the parts that know the other members: their addresses, their releases, their settings and their histories. */
 export function buildCluster(context: PartContext, { snapshotter, policy }: ReplicationParts) {
   const { config, storage, instance, replica, memberId, cluster, firstPeers } = context;
   const activeSince = (id: bigint) => replica.network.activeSince(id);
   const releases = new MemberReleases({ ...context, activeSince }, versionPollTimeoutMs(config));
+  const settings = new SettingsMonitor({ ...context, activeSince, settings: ownSettings(context, config) }, config);
   const peers = new ClusterPeers(context);
   const matchOf = (id: bigint) => replica.matchOf(id);
   const changes = new MembershipChanges({ ...context, network: { activeSince }, matchOf }, config);
@@ -54,7 +57,7 @@ export function buildCluster(context: PartContext, { snapshotter, policy }: Repl
   const divergences = new DivergenceReports({ ...context, releases, caughtUp: versions.published });
   for (const [index, divergence] of storage.doubtfulEntries ?? []) divergences.entryDiverged(divergence, index);
   return {
-    ...{ releases, peers, changes, compare, lostLogGuard, versions, divergences },
+    ...{ releases, settings, peers, changes, compare, lostLogGuard, versions, divergences },
     ...buildIdentity(history, versions),
     oldEntries: new OldEntries({ ...context, snapshotter, canSave: (index) => policy.canSave(index) }),
     invalidTexts: new InvalidTextEntries({ ...context, snapshotter }),

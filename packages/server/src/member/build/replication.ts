@@ -36,7 +36,7 @@ export function buildReplication(opened: OpenedMember) {
   const store = () => state.store;
   const compacts = config.autopilot?.compacts ?? config.compactsAtQuota;
   const historySize = compacts ? new HistorySize(clock, store) : undefined;
-  const { quota, applyQuota } = makeQuotas(opened, config, store, historySize);
+  const { quota, applyQuota } = makeQuotas(opened, config, store, historySize, () => state.voterQuotaBytes());
   state.roomBytes = () => quota.bytes - Math.min(quota.size(), state.backend.sizeInUse());
   const metrics = new RequestMetrics(opened.metrics);
   // A start removes the files with this prefix, in etcd too.

@@ -12,6 +12,7 @@ import { KeyRemover } from '../../services/concurrency/key-remover.ts';
 import { HeaderBytes } from '../../services/header-bytes.ts';
 import { LeaderLeases } from '../../services/leader-leases.ts';
 import { OpenStreams } from '../../services/member-context.ts';
+import { quorateVersion } from '../../version.ts';
 import { CapacityCheck } from '../../writes/capacity-check.ts';
 import { CompatibilityCheck } from '../../writes/compatibility-check.ts';
 import { WritePipeline } from '../../writes/write-pipeline.ts';
@@ -27,18 +28,19 @@ const sparedLogBytes = 1024 * 1024;
 export type RequestParts = Readonly<ReturnType<typeof buildRequests>>;
 
 /** Builds the parts that serve the calls of clients. */
-export function buildRequests(context: PartContext, replication: ReplicationParts, { releases }: ClusterParts) {
+export function buildRequests(context: PartContext, replication: ReplicationParts, cluster: ClusterParts) {
+  const { releases } = cluster;
   const { clusterId, memberId, serving, alarms, budget } = context;
   const streams = new OpenStreams();
   const header = new HeaderBytes(clusterId, memberId, () => replication.machine.appliedTerm);
   const watches = buildWatches(context, header);
   const access = buildAccess(context);
-  const writes = buildWrites(context, replication, releases, access);
+  const writes = buildWrites(context, replication, cluster, access);
   const mayWrite = () => serving.kind !== 'stalled' && !alarms.hasCorrupt;
   return {
     ...{ streams, header, access, ...watches, ...writes },
     ...buildLeases(context, releases, writes.compatibility),
-    load: buildLoad(context, replication, access, streams),
+    load: buildLoad(context, { ...replication, ...cluster }, access, streams),
     remover: new KeyRemover({ ...context, releases, mayWrite }, { bytesMax: budget.waiterBytes }),
   };
 }
@@ -81,13 +83,20 @@ function buildAccess(context: PartContext): Access {
 function buildWrites(
   context: PartContext,
   { quota, historySize }: ReplicationParts,
-  releases: ClusterParts['releases'],
+  { releases, settings }: ClusterParts,
   access: Access,
 ) {
   const { config, budget, state, replica, alarms, wal } = context;
-  const noSpace = new NoSpaceAlarm({ ...context, quota });
+  const noSpace = new NoSpaceAlarm({
+    ...{ ...context, quota },
+    isJoining: () => config.autopilot !== undefined && context.cluster.member(context.memberId)?.isLearner !== false,
+  });
   const compatibility = new CompatibilityCheck({ ...context, releases });
-  const indexMemory = new IndexMemory({ ...context, history: historySize }, budget);
+  const indexMemory = new IndexMemory(
+    { ...context, history: historySize, voterLimits: () => settings.voterLimits },
+    budget,
+  );
+  state.voterQuotaBytes = () => settings.voterLimits?.quotaBytes ?? 0;
   state.lacksMemory = () => indexMemory.inUseBytes >= indexMemory.limitBytes;
   // While another member leads, the entries reach this member in any case. An election must fail no request.
   const mayOtherLead = () =>
@@ -125,9 +134,15 @@ function buildLeases(context: PartContext, releases: ClusterParts['releases'], c
 }
 
 /** Builds the parts that tell an operator who causes the load and what uses the space. */
-function buildLoad(context: PartContext, { machine, quota }: ReplicationParts, access: Access, streams: OpenStreams) {
+function buildLoad(
+  context: PartContext,
+  { machine, quota, settings, releases }: ReplicationParts & ClusterParts,
+  access: Access,
+  streams: OpenStreams,
+) {
   const { config, state, serving, replica } = context;
   const status = (): MemberStatus => ({
+    release: quorateVersion,
     leader: replica.leader === 0n ? '' : memberIdText(replica.leader),
     term: replica.term,
     revision: state.store.currentRevision,
@@ -144,7 +159,7 @@ function buildLoad(context: PartContext, { machine, quota }: ReplicationParts, a
   const counter = new LoadCounter({ ...context, machine, access, status });
   return {
     counter,
-    cluster: new ClusterLoad({ ...context, counter, members: () => state.cluster.members }),
+    cluster: new ClusterLoad({ ...context, counter, settings, releases, members: () => state.cluster.members }),
     sizes: new SizeScans({ ...context, isStopping: () => streams.isClosed }),
   };
 }

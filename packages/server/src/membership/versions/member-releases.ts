@@ -76,6 +76,13 @@ export class MemberReleases implements MemberPart {
       .map(({ id }) => this.programOf(id));
   }
 
+  /** Returns the release of a connected member that runs etcd, and otherwise undefined. */
+  async readEtcdRelease(id: bigint): Promise<string | undefined> {
+    await this.refresh((other) => other === id && this.deps.activeSince(id) !== undefined);
+    const version = this.polls.get(id)?.version;
+    return version?.isQuorate ? undefined : version?.server;
+  }
+
   lastKnown(): MemberRelease[] {
     return this.others().map((member) => this.releaseOf(member));
   }
