@@ -47,8 +47,9 @@ function decode(bytes: Uint8Array): InstanceStatus {
 const { Status } = services.Maintenance.methods;
 
 /**
- * The method Status with Quorate's extension, which also returns the release and the instance id. The instance id is a random id that
- * tells apart clusters with the same cluster id. The codecs can only encode the request and decode the response.
+ * The method Status with Quorate's extension, which also returns the release and the instance id. The instance id is a
+ * random id that tells apart clusters with the same cluster id. The codecs can only encode the request and decode the
+ * response.
  */
 export const instanceStatus = {
   ...Status,

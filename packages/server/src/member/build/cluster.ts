@@ -26,7 +26,9 @@ import type { ReplicationParts } from './replication.ts';
 
 export type ClusterParts = Readonly<ReturnType<typeof buildCluster>>;
 
-/** Builds the parts that know the other members: their addresses, their releases, their settings and their histories. */
+/**
+ * Builds the parts that know the other members: their addresses, their releases, their settings and their histories.
+ */
 export function buildCluster(context: PartContext, { snapshotter, policy }: ReplicationParts) {
   const { config, storage, instance, replica, memberId, cluster, firstPeers } = context;
   const activeSince = (id: bigint) => replica.network.activeSince(id);
