@@ -4,7 +4,6 @@ import type { ConfChange } from '@quorate/raft';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { JoinToken } from './protocol.ts';
-import type { VoterLimits } from './space/voter-limits.ts';
 
 /** What every part of the autopilot needs from its environment. */
 export interface AutopilotDeps {
@@ -25,6 +24,13 @@ export interface AutopilotOptions {
    * a certificate for members.
    */
   readonly peerAccess: 'open' | 'shared-authority' | 'members';
+}
+
+/** The limits that at least half of the voters reach. A limit is 0 if no voter reports it, as etcd does not. */
+export interface VoterLimits {
+  readonly quotaBytes: number;
+  /** The memory for the key index. */
+  readonly indexBytes: number;
 }
 
 /** The running member, as its autopilot sees it. */

@@ -1,14 +1,13 @@
 export { disarmNoSpace } from './alarms/disarm-no-space.ts';
 export { Autopilot } from './autopilot.ts';
 export { catchUpPeer } from './catch-up-peer.ts';
-export type { AutopilotOptions, PilotedMember } from './contract.ts';
+export type { AutopilotOptions, PilotedMember, VoterLimits } from './contract.ts';
 export { copyError } from './members/address-keeper.ts';
 export { missingCredentials } from './members/credentials.ts';
 export { AutopilotClient, type JoinToken } from './protocol.ts';
 export { QuotaKeeper } from './quota-keeper.ts';
 export { freeShare } from './space/decide-compaction.ts';
 export { HistorySize } from './space/history-size.ts';
-export type { VoterLimits } from './space/voter-limits.ts';
 export { MemberStart, type Unusable } from './start/member-start.ts';
 export { type Identity, restartCode } from './start/place-search.ts';
 export { objectToReplacement } from './start/prove-history.ts';

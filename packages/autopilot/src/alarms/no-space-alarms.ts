@@ -94,10 +94,11 @@ export class NoSpaceAlarms {
   /** Says once what takes the space, as soon as no compaction can help. */
   private async reportPrefixes(): Promise<void> {
     const { member, quota, history, logger, log, isStopped } = this.deps;
-    if (this.hasReportedPrefixes || (history?.bytes() ?? 0) > 0) return;
+    const isSmaller = quota.bytes < (member.voterLimits()?.quotaBytes ?? 0);
+    if (this.hasReportedPrefixes || (!isSmaller && (history?.bytes() ?? 0) > 0)) return;
     this.hasReportedPrefixes = true;
-    if (quota.bytes < (member.voterLimits()?.quotaBytes ?? 0)) {
-      const text = 'the quota of this member is too small; restart it with the --quota-backend-bytes of the voters';
+    if (isSmaller) {
+      const text = `${log.actor} cannot free enough space; restart this member with the --quota-backend-bytes of the voters`;
       return logger.error(text, { 'quota-size': humanBytes(quota.bytes) });
     }
     const store = member.store();

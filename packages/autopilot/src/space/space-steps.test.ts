@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { ErrorSymbol } from '@quorate/api';
 import { ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
+import type { VoterLimits } from '../contract.ts';
 import { HistorySize } from './history-size.ts';
 import { SpaceKeeper, type SpaceKeeperDeps } from './space-keeper.ts';
-import type { VoterLimits } from './voter-limits.ts';
 
 const hourMs = 3_600_000;
 

@@ -1,13 +1,6 @@
 import { humanBytes } from '@quorate/base';
-import type { PilotedMember } from '../contract.ts';
+import type { PilotedMember, VoterLimits } from '../contract.ts';
 import type { Usage } from './decide-compaction.ts';
-
-/** The limits that at least half of the voters reach. A limit is 0 if no voter reports it, as etcd does not. */
-export interface VoterLimits {
-  readonly quotaBytes: number;
-  /** The memory for the key index. */
-  readonly indexBytes: number;
-}
 
 export interface LimitsDeps {
   readonly member: PilotedMember;

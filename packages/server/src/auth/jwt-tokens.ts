@@ -1,7 +1,7 @@
 import { decodeBase64, encodeBase64 } from '@quorate/api';
 import { type Clock, emptyBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { CurrentPassword, Identity } from '@quorate/state-machine';
-import type { Secret } from '../membership/settings/own-settings.ts';
+import type { Secret } from './secret.ts';
 import type { AuthenticatedUser, IssueResult, TokenProvider } from './token-provider.ts';
 
 /** The keys that sign and verify a member's tokens. */

@@ -1,6 +1,6 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { CurrentPassword, Identity, TokenObserver } from '@quorate/state-machine';
-import type { Secret } from '../membership/settings/own-settings.ts';
+import type { Secret } from './secret.ts';
 
 /** The user whose authentication was applied from the log. */
 export interface AuthenticatedUser {

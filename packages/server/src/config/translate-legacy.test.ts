@@ -57,7 +57,7 @@ test('old flags combine with current ones, which take precedence', () => {
       'feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true,AllBeta=false',
     ],
     ['v2-deprecation=not-yet discovery-fallback=proxy discovery= experimental-enable-v2v3=', ''],
-    ['auto-compaction-mode= auto-compaction-retention=1', ''],
+    ['auto-compaction-mode= auto-compaction-retention=1', 'auto-compaction-retention=0'],
   ] as const) {
     assert.deepEqual(effectOf(fromFlags(old)), effectOf(fromFlags(current)), old);
   }

@@ -1,15 +1,9 @@
 import { hexFromBytes, utf8ToBytes } from '@quorate/base';
 import { quotaBytesOf } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
+import type { Secret } from '../../auth/secret.ts';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../contracts/member-deps.ts';
-
-/** Lets two members find out whether they have the same secret, without sending the secret. */
-export interface Secret {
-  /** Returns undefined if this member can only verify. */
-  sign(text: string): string | undefined;
-  verify(text: string, signature: string): boolean;
-}
 
 /** A setting that all members of a cluster should agree on. */
 export interface Setting {
