@@ -31,6 +31,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
   };
   const deps = {
     clock,
+    logger: silentLogger,
     quota: { bytes: 100 },
     history: { bytes: () => 1, liveBytes: () => state.liveBytes },
     isStopped: () => false,
