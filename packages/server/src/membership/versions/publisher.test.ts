@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfChangeKind } from '@quorate/state-machine';
+import { placeholderVersion } from './cluster-version.ts';
 import { Publisher, type PublisherDeps } from './publisher.ts';
 import { VersionSetup } from './testing/version-setup.ts';
 
@@ -148,4 +149,18 @@ test('a candidate is proposed only between the publication and the stop', () => 
     return setup.proposed.length;
   });
   assert.deepEqual(counts, [1, 2, 2]);
+});
+
+test('a member that has served before waits only for silent members that have served too', async () => {
+  for (const [servedIds, expected] of [
+    [[1n], [v3Request]],
+    [[1n, 2n], []],
+  ] as const) {
+    const setup = new VersionSetup(2n);
+    setup.cluster.setClusterVersion(placeholderVersion);
+    for (const id of servedIds) setup.cluster.setAttributes(id, `m${id}`, ['http://a:9']);
+    publisherOf(setup).leaderKnown();
+    await setup.clock.advanceAsync(0);
+    assert.deepEqual(setup.proposed, expected);
+  }
 });

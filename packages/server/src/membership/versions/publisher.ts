@@ -1,12 +1,12 @@
 import { etcdserverpb, membershippb } from '@quorate/api';
 import { type Clock, Deferred, type Logger, memberWarnings, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
-import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
+import { type Cluster, encodeV2Attributes, hasServed } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
 import type { LinearizableReads } from '../../replica/member-replica.ts';
 import type { EntryProposals } from '../../replica/proposals.ts';
 import { type Candidate, withCandidate } from '../instance/candidate.ts';
-import { chooseForm, type EntryForm, understandsV3 } from './entry-form.ts';
+import { chooseForm, type EntryForm, oldestVersionOf, understandsV3 } from './entry-form.ts';
 import { pollVersions } from './member-versions.ts';
 import { peerWaitMs } from './version-monitor.ts';
 
@@ -114,7 +114,11 @@ export class Publisher {
 
   private chooseFormAndPropose(): void {
     const { cluster, memberId } = this.deps;
-    const others = cluster.members.filter((member) => member.id !== memberId);
+    // A member waits only at its first start for founders that have never run. Its attributes are in the log since.
+    const isRestart = hasServed(cluster.member(memberId));
+    const others = cluster.members.filter(
+      (member) => member.id !== memberId && !(isRestart && understandsV3(oldestVersionOf(member, cluster.version))),
+    );
     const form = chooseForm(cluster.version, others, undefined);
     if (form !== undefined) {
       this.propose(form);
