@@ -7,6 +7,7 @@ const actions = {
   repair: ['warn', 'moves the files of this member aside'],
   stop: ['error', 'stops this member for a repair'],
   remove: ['warn', 'removes the former self of a member'],
+  'remove-dead': ['warn', 'removes a dead voter'],
   add: ['info', 'adds a learner'],
   promote: ['info', 'promotes a learner'],
   move: ['warn', 'updates the peer URLs of this member'],

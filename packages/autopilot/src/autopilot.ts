@@ -8,6 +8,8 @@ import type { AutopilotDeps, PilotedMember } from './contract.ts';
 import { AddressKeeper, type OwnAddress } from './members/address-keeper.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
 import { ChangeRequests, type ChangeRequestsOptions } from './members/change-requests.ts';
+import { credentialsCheck } from './members/credentials-check.ts';
+import { DeadVoters } from './members/dead-voters.ts';
 import { HashComparison } from './members/hash-comparison.ts';
 import { missingVoters } from './members/working-majority.ts';
 import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
@@ -45,6 +47,7 @@ export class Autopilot {
   private readonly options: RunningAutopilotOptions;
   private readonly changeRequests: ChangeRequests;
   private readonly addresses: AddressKeeper | undefined;
+  private readonly deadVoters: DeadVoters | undefined;
   private readonly comparison: HashComparison;
   private readonly steps: StepRunner;
   private hasLeader = true;
@@ -59,6 +62,12 @@ export class Autopilot {
     this.comparison = new HashComparison(this.deps, options);
     this.addresses = deps.address && new AddressKeeper({ ...this.deps, address: deps.address }, options);
     this.changeRequests = new ChangeRequests(this.deps, options);
+    const { deadAfterMs } = options;
+    if (deadAfterMs !== undefined)
+      this.deadVoters = new DeadVoters(
+        { ...this.deps, isDisputed: () => this.isDisputed },
+        { ...options, deadAfterMs },
+      );
     deps.metrics.gauge('quorate_autopilot_enabled', '1 on a member that runs the autopilot.').set(1);
     deps.metrics
       .gauge('quorate_autopilot_compacts', '1 if the autopilot compacts the history.')
@@ -74,6 +83,8 @@ export class Autopilot {
     this.steps.every(5 * electionMs, () => this.warnWithoutLeader());
     this.steps.every(5 * electionMs, () => this.compareIfStuck());
     this.steps.every(electionMs, () => space.shrink());
+    this.steps.every(5 * electionMs, credentialsCheck(this.deps, this.options));
+    if (this.deadVoters !== undefined) this.steps.every(electionMs, () => this.deadVoters?.check());
     new NoSpaceAlarms(this.deps, this.options).start(this.steps);
     const corrupt = new CorruptAlarms({ ...this.deps, compare: () => this.comparison.check() }, this.options);
     this.steps.every(electionMs, () => corrupt.handle());
@@ -141,6 +152,7 @@ export class Autopilot {
       refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
       processId: address?.processId,
       ...found,
+      silences: this.deadVoters?.report(),
       staysLearner: this.staysLearner,
       lacksWorkingVoters: member.raft.isLeader && missingVoters(member) !== undefined,
     });

@@ -24,6 +24,8 @@ export interface AutopilotOptions {
    * a certificate for members.
    */
   readonly peerAccess: 'open' | 'shared-authority' | 'members';
+  /** A voter is dead when no member has reached it for this time. Without it, the autopilot removes no dead voter. */
+  readonly deadAfterMs?: number | undefined;
 }
 
 /** The limits that at least half of the voters reach. A limit is 0 if no voter reports it, as etcd does not. */
@@ -70,6 +72,8 @@ export interface PilotedMember {
   hasForked(urls: readonly string[]): Promise<boolean>;
   /** Tells in sentences which members respond, and whose data is newer. */
   describeMembers(): Promise<string>;
+  /** Tells whether this member has a connection to another member. */
+  isConnected(id: bigint): boolean;
   /** Tells whether a member responds, stores entries and may vote. Only the leader knows that of all members. */
   isWorking(id: bigint): boolean;
 }

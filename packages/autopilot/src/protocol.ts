@@ -33,6 +33,15 @@ export interface SearchResult {
   readonly foundProcessIds?: readonly bigint[] | undefined;
 }
 
+/** What a member knows about another voter. */
+export interface SilenceReport {
+  readonly id: bigint;
+  /** No member is known to have reached the voter for this time. It is 0 if the sender reaches the voter. */
+  readonly silentMs: number;
+  /** The cluster had this number of voters when the silence began. */
+  readonly votersMin: number;
+}
+
 export interface MemberStatus extends SearchResult {
   readonly kind: 'member';
   readonly id: bigint;
@@ -47,6 +56,8 @@ export interface MemberStatus extends SearchResult {
   readonly staysLearner?: boolean;
   /** The member leads, but no majority of the voters works. */
   readonly lacksWorkingVoters?: boolean;
+  /** It is undefined if the member does not look for dead voters. */
+  readonly silences?: readonly SilenceReport[] | undefined;
   /** A random number that the member draws at each start. */
   readonly processId?: bigint | undefined;
 }
@@ -125,6 +136,14 @@ function textsOf(fields: Fields, key: string): string[] {
 
 const urlsOf = (fields: Fields, key: string): string[] => checkPeerUrls(textsOf(fields, key)) ?? invalid(key);
 
+function silencesOf({ silences }: Fields): SilenceReport[] {
+  if (!Array.isArray(silences)) return invalid('silences');
+  return silences.map((entry) => {
+    const fields: Fields = { ...entry };
+    return { id: idOf(fields, 'id'), silentMs: countOf(fields, 'silentMs'), votersMin: countOf(fields, 'votersMin') };
+  });
+}
+
 /** @throws CodedError peer/bad-message */
 export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & { readonly signature: string } {
   const fields = parseFields(text);
@@ -182,6 +201,7 @@ export class AutopilotClient {
       refusesJoinToken: fields.refusesJoinToken === true,
       lacksWorkingVoters: fields.lacksWorkingVoters === true,
       staysLearner: fields.staysLearner === true,
+      ...(fields.silences !== undefined && { silences: silencesOf(fields) }),
       ...(fields.processId !== undefined && { processId: idOf(fields, 'processId') }),
       ...(typeof fields.reachesSought === 'boolean' && { reachesSought: fields.reachesSought }),
       ...(fields.foundProcessIds !== undefined && {

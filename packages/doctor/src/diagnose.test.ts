@@ -42,6 +42,13 @@ test('a member that cannot be reached is down only if its peers have lost it too
   ]);
 });
 
+test('a dead voter beside its replacement gets the advice to remove it', () => {
+  const members = [1n, 2n, 3n, 4n].map((id) => listed(id));
+  const adviceFor = (more: object) => textOf(examine(all({ members, connected: [1n, 2n, 3n], ...more })));
+  assert.match(adviceFor(piloted), /needs only 2 of 3 voters.*--remove-dead-voters-after/);
+  assert.doesNotMatch(adviceFor({}), /--remove-dead-voters-after/);
+});
+
 test('a member that hangs is a warning before its peers notice, unlike one behind a firewall', () => {
   const silent = (hangs: boolean) =>
     codesOf(all({}, [1n, 2n]), { failed: [{ endpoint: 'http://c3:1', isGiven: false, problem: '', hangs }] });

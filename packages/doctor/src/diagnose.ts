@@ -5,6 +5,7 @@ import { checkAuthRevisions } from './checks/auth-revisions.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkConnections } from './checks/connections.ts';
 import type { Context } from './checks/context.ts';
+import { checkCredentials } from './checks/credentials.ts';
 import { checkDamage } from './checks/damage.ts';
 import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
@@ -57,6 +58,7 @@ const memberChecks: readonly Check[] = [
   checkData,
   checkAuthRevisions,
   checkAuthOff,
+  checkCredentials,
   checkOpenPorts,
   checkDivergentEntries,
   checkSettings,

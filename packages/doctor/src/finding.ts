@@ -21,6 +21,7 @@ export const findingCodes = [
   'alarm-nospace',
   'certificate-invalid',
   'auth-off',
+  'join-token-missing',
   'member-down',
   'member-hangs',
   'member-lost-log',

@@ -71,6 +71,8 @@ export interface MetricsDetails {
   readonly clusterVersion?: string | undefined;
   /** The values of the settings in which the members differ, as far as this member knows them. */
   readonly settingValues?: readonly SettingValue[];
+  /** The autopilot accepts no peer certificate as a credential, and has no join token. */
+  readonly needsJoinToken?: boolean;
   /** Is undefined without the autopilot. One that does not compact still repairs, shrinks and ends NOSPACE. */
   readonly autopilot?: { readonly compacts: boolean } | undefined;
   /** Identifies the history of the cluster. etcd has none. */

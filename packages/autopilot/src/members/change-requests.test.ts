@@ -92,3 +92,21 @@ test('a wiped member keeps its id only if the learner in its way runs and will n
     assert.deepEqual(fixture.proposals, []);
   }
 });
+
+test('a member warns once when authentication leaves it without credentials', async () => {
+  const joinToken = { sign: () => '', verify: () => true };
+  for (const [peerAccess, deps, count] of [
+    ['shared-authority', {}, 1],
+    ['shared-authority', { joinToken }, 0],
+    ['members', {}, 0],
+  ] as const) {
+    let isEnabled = false;
+    const member = { isAuthEnabled: () => isEnabled };
+    const fixture = new AutopilotFixture('follower', 3, 0, { member, deps, options: { peerAccess } });
+    await fixture.advance(10);
+    assert.equal(fixture.warnings.length, 0);
+    isEnabled = true;
+    await fixture.advance(30);
+    assert.equal(fixture.warnings.filter(({ advice }) => String(advice).includes('--join-token-file')).length, count);
+  }
+});

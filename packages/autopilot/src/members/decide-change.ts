@@ -24,8 +24,7 @@ const later = (reason: string): ChangeDecision => ({ kind: 'later', reason });
 const nameOf = ({ id, peerUrls }: MemberInfo): string => `${memberIdText(id)} at ${peerUrls}`;
 
 /**
- * Returns the next step for a request. A member is removed only when its own successor asks for that, never because it
- * is silent.
+ * Returns the next step for a request. A request removes only the former self of its sender.
  */
 export function decideChange(view: LeaderView, request: ChangeRequest): ChangeDecision {
   const { members } = view;

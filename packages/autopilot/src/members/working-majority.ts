@@ -7,7 +7,10 @@ import type { PilotedMember } from '../contract.ts';
  * voter whose disk hangs still confirms reads.
  * @param replacedId this voter no longer runs, even if its connection is still open
  */
-export function missingVoters(member: PilotedMember, replacedId = 0n): string | undefined {
+export function missingVoters(
+  member: Pick<PilotedMember, 'cluster' | 'isWorking'>,
+  replacedId = 0n,
+): string | undefined {
   const ids = member.cluster.voters.map(({ id }) => id);
   const missing = ids.filter((id) => id === replacedId || !member.isWorking(id));
   if (ids.length - missing.length >= quorumOf(ids.length)) return undefined;

@@ -270,3 +270,25 @@ test('a member that reaches itself does not take that response for a second proc
     assert.equal(await fixture.start(), isItself ? 'form' : 'waits');
   }
 });
+
+test('a damaged member that the cluster has removed stays out if the autopilot removes dead voters', async () => {
+  const fixture = await StartFixture.create();
+  fixture.options = { deadAfterMs: 60_000, peerUrls: [urlOf(2)] };
+  fixture.members.shift();
+  assert.equal(await fixture.start(damage), 'waits');
+  assert.match(String(fixture.warnings.at(-1)?.reason), /has removed this member/);
+});
+
+test('a damaged member that has requested its own removal joins also if the autopilot removes dead voters', async () => {
+  const fixture = await StartFixture.create();
+  fixture.options = { deadAfterMs: 60_000, peerUrls: [urlOf(2)] };
+  fixture.onAdmitted = () => {
+    fixture.operationsLeft = 0;
+  };
+  await fixture.start(damage);
+  fixture.crash();
+  // The leader has removed the old id, and has not added the learner.
+  fixture.members.shift();
+  fixture.onAdmitted = () => {};
+  assert.equal(await fixture.start(), 'successor');
+});

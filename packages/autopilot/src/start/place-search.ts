@@ -1,6 +1,6 @@
 import { CodedError, type Damage, delay, nextUint64, type Random } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { inspectDirectory, memberAt, type Repairs } from '@quorate/recovery';
+import { inspectDirectory, memberAt, type Repairs, recoverAdvice } from '@quorate/recovery';
 import { readInstanceRecord } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
@@ -179,10 +179,21 @@ export class PlaceSearch {
     return isStuck ? 'the leader reports that no majority of the voters works' : undefined;
   }
 
+  /**
+   * Tells whether a member that the cluster does not list must stay out. Its intact files would keep it out too. A
+   * member that has requested its own removal has recorded that request.
+   */
+  private wasRemovedAsDead({ damage, ownUrls }: Repairs): boolean {
+    const hasRequested = damage !== undefined && ownUrls !== undefined;
+    return this.options.deadAfterMs !== undefined && this.damage !== undefined && !hasRequested;
+  }
+
   /** Returns why the member must not take the place yet. */
   private async objectTo(decision: StartDecision, view: StartView, repairs: Repairs): Promise<string | undefined> {
     const { damage } = this;
     const { files } = this.deps;
+    if (decision.kind === 'ask' && decision.replaces === 0n && this.wasRemovedAsDead(repairs))
+      return `the cluster has removed this member, and another member may have replaced it. To join again, ${recoverAdvice.rejoin(decision.leader.url)}`;
     const pauseMs = damage === undefined ? 0 : files.pauseMs(repairs);
     if (pauseMs > 0) {
       const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${files.history.path} is deleted`;

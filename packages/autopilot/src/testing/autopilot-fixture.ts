@@ -130,6 +130,7 @@ export class AutopilotFixture {
       disarm: async () => undefined,
       hasForked: async () => false,
       describeMembers: async () => '',
+      isConnected: () => true,
       isWorking: (id) => !this.failingIds.includes(id),
     };
   }

@@ -1,6 +1,6 @@
 import { isLoopbackUrl, listed } from '@quorate/text-formats';
 import { type ClusterView, idsOf, isSameAddress, servesReads } from '../cluster-view.ts';
-import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
+import { counted, type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import type { Context } from './context.ts';
 import { hasFullDisk } from './free-space.ts';
@@ -139,6 +139,14 @@ function additionText(view: ClusterView): string {
   return `A member joins as a learner, so all members need --max-learners=${learners.length + 1} or more. Then start ${join}`;
 }
 
+/** A dead voter beside its replacement raises the majority, as from two of three to three of four. */
+function removalSteps({ voters, majority, hasAutopilot }: ClusterView): Step[] {
+  if (voters.length % 2 === 1 || voters.length < 4 || voters.every(({ presence }) => presence !== 'down')) return [];
+  const manual = `If a voter is gone for good, remove it with "member remove". The cluster then needs only ${majority - 1} of ${voters.length - 1} voters.`;
+  const automatic = ' With --remove-dead-voters-after, the autopilot removes a voter that dies and is then replaced.';
+  return [step(hasAutopilot ? manual + automatic : manual)];
+}
+
 function voterCount({ view }: Context): Finding[] {
   const { voters, working, majority } = view;
   const findings: Finding[] = [];
@@ -169,6 +177,7 @@ function voterCount({ view }: Context): Finding[] {
             ? `Bring back ${view.namesOf(missing)} before you restart any other member.`
             : `Three voters tolerate a failure. ${add}`,
         ),
+        ...removalSteps(view),
       ],
     });
   }

@@ -9,6 +9,7 @@ export const clusterTokenDigest = (sha1: (bytes: Uint8Array) => Uint8Array, conf
 
 export function autopilotOptions(config: MemberConfig): AutopilotOptions {
   const { electionMs, listenPeerUrls, peerTls, sharesAuthority } = config;
-  if (!listenPeerUrls.every(isSecure) || peerTls.trustedCaFile === '') return { electionMs, peerAccess: 'open' };
-  return { electionMs, peerAccess: sharesAuthority === true ? 'shared-authority' : 'members' };
+  const common = { electionMs, deadAfterMs: config.autopilot?.deadAfterMs };
+  if (!listenPeerUrls.every(isSecure) || peerTls.trustedCaFile === '') return { ...common, peerAccess: 'open' };
+  return { ...common, peerAccess: sharesAuthority === true ? 'shared-authority' : 'members' };
 }

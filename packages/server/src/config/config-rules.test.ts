@@ -24,6 +24,13 @@ test('each rule of the configuration accepts its last valid value, and rejects t
     [`${tracing}=1000000`, `${tracing}=1000001`, /must be less than 1000000/],
     [`${tracing}=0`, `${tracing}=-1`, /must be positive/],
     ['--autopilot --join=http://h:1', '--join=http://h:1', /^--join needs --autopilot$/],
+    ['--remove-dead-voters-after=0', '--remove-dead-voters-after=1h', /^--remove-dead-voters-after needs --autopilot$/],
+    ['--autopilot --remove-dead-voters-after=5s', '--autopilot --remove-dead-voters-after=4s', /5 election timeouts/],
+    [
+      '--autopilot --remove-dead-voters-after=1h',
+      '--autopilot --remove-dead-voters-after=-1h',
+      /must be 0, or at least/,
+    ],
     ['--autopilot --join-token-file=f', '--join-token-file=f', /^--join-token-file needs --autopilot$/],
     ['--feature-gates=AllAlpha=true', '--feature-gates=LeaseCheckpointPersist=true', /requires enabling/],
     [discovery, `${discovery} --discovery-srv=example`, /^multiple discovery/],

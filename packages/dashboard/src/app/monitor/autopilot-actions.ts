@@ -12,6 +12,7 @@ const texts: Readonly<Record<string, string>> = {
   repair: 'Moved its damaged files aside',
   stop: 'Stopped for a repair',
   remove: 'Removed the former self of a member',
+  'remove-dead': 'Removed a dead voter that was replaced',
   add: 'Added a learner',
   promote: 'Promoted a learner',
   compact: 'Compacted history older than an hour',

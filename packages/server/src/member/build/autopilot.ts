@@ -26,6 +26,7 @@ function pilotedMember(context: PartContext, { changes, instanceMonitor, compare
     hasForked: (urls) => instanceMonitor.hasForked(urls),
     describeMembers: async () => (await compare()).evidence,
     voterLimits: () => settings.voterLimits,
+    isConnected: (id) => replica.network.activeSince(id) !== undefined,
     isWorking: (id) => replica.isWorking(id),
   };
 }
