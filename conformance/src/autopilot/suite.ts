@@ -6,6 +6,7 @@ import { historyScenarios } from './history-scenarios.ts';
 import { moveScenarios } from './move-scenarios.ts';
 import { recoverScenarios } from './recover-scenarios.ts';
 import { repairScenarios } from './repair-scenarios.ts';
+import { replacementScenarios } from './replacement-scenarios.ts';
 import { runScenarios } from './run-scenarios.ts';
 import { Site } from './site.ts';
 import { spaceScenarios } from './space-scenarios.ts';
@@ -25,6 +26,7 @@ export async function runAutopilotSuite(options: Options, report: Report): Promi
     historyScenarios,
     strangerScenarios,
     repairScenarios,
+    replacementScenarios,
     recoverScenarios,
     upgradeScenarios,
     walScenarios,
