@@ -10,15 +10,16 @@ import type { SimulatedNode } from '../member/simulated-node.ts';
 import { AddressFaults } from './address-faults.ts';
 import { DataFaults, marker } from './data-faults.ts';
 import { DifferingSettings } from './differing-settings.ts';
+import { MachineFaults } from './machine-faults.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
 import { SecondClusters } from './second-clusters.ts';
 
-const limitMs = 320_000;
+const limitMs = 640_000;
 const operationCount = 3;
 const votersMax = 5;
 
 /**
- * Wipes, damages and adds members of a cluster that gets no command, moves and copies them, and runs other clusters at
+ * Wipes, damages and adds members of a cluster that gets no command, moves, copies and replaces them, and runs other clusters at
  * its addresses. It checks that the clusters stay apart, and that the right one keeps every write and becomes whole
  * again.
  */
@@ -32,6 +33,7 @@ class AutopilotModel {
   private readonly rpc: RpcClient;
   private readonly others: SecondClusters;
   private readonly settings: DifferingSettings;
+  private readonly machines: MachineFaults;
   private operation = 'form';
 
   constructor(seed: number, deps: SimulationDeps) {
@@ -51,6 +53,7 @@ class AutopilotModel {
     this.others = new SecondClusters(this.piloted);
     this.settings = new DifferingSettings(this.piloted);
     this.rpc = new RpcClient('writer', this.piloted.cluster.network);
+    this.machines = new MachineFaults(this.piloted, this.rpc);
   }
 
   async run(): Promise<ModelResult> {
@@ -84,7 +87,8 @@ class AutopilotModel {
     if (line.includes('autopilot has shrunk')) piloted.check('shrink', true, '');
     const { member } = node;
     if (member === undefined || !['removes', 'adds', 'promotes'].includes(action ?? '')) return;
-    if (action === 'removes') {
+    if (line.includes('removes a dead voter')) this.machines.observeRemoval(line);
+    else if (action === 'removes') {
       const others = member.cluster.members.filter(({ id, isLearner }) => isLearner && !line.includes(id.toString(16)));
       piloted.check('one at a time', others.length < piloted.learnersMax, `no learner can follow: ${line}`);
     }
@@ -111,6 +115,7 @@ class AutopilotModel {
     if (chance(random, 0.3)) await this.differ();
     if (chance(random, 0.4)) await this.recover();
     if (chance(random, 0.6)) await this.changeAddresses();
+    if (piloted.hasToken && chance(random, 0.5)) await this.replaceMachines();
     piloted.isCalm = true;
     await writing;
     for (const { disk } of piloted.members) disk.plannedFaults.length = 0;
@@ -178,6 +183,20 @@ class AutopilotModel {
       piloted.cluster.trace.add('operator', kind);
       await addresses[kind]();
       piloted.check(kind, true, '');
+    }
+  }
+
+  /** It comes last, because the new machines have names and addresses that the other operations do not know. */
+  private async replaceMachines(): Promise<void> {
+    const { piloted, machines } = this;
+    this.operation = 'prepare the replacements';
+    await machines.prepare();
+    for (let i = 0; i < 2; i++) {
+      const [name, run] = pick(piloted.random, Object.entries(machines.operations()));
+      this.operation = name;
+      piloted.cluster.trace.add('operator', name);
+      await run();
+      piloted.check(name, true, '');
     }
   }
 
