@@ -99,7 +99,7 @@ async function returnAfterRemoval(site: Site): Promise<void> {
   await waitUntil('the exit of the removed member', TIMEOUT_MS, () => !dead.isRunning);
   damageFiles(dead);
   dead.start();
-  await dead.expectLog(/the cluster has removed this member/);
+  await dead.expectLog(/replaced this member as a dead voter/);
   await whenWhole(machines, { isObsolete: ({ peerURLs }) => String(peerURLs) === dead.peerUrl });
   assert.deepEqual(await Promise.all(machines.map(idOf)), ids);
 }

@@ -276,7 +276,7 @@ test('a damaged member that the cluster has removed stays out if the autopilot r
   fixture.options = { deadAfterMs: 60_000, peerUrls: [urlOf(2)] };
   fixture.members.shift();
   assert.equal(await fixture.start(damage), 'waits');
-  assert.match(String(fixture.warnings.at(-1)?.reason), /has removed this member/);
+  assert.match(String(fixture.warnings.at(-1)?.reason), /as a dead voter/);
 });
 
 test('a damaged member that has requested its own removal joins also if the autopilot removes dead voters', async () => {

@@ -193,7 +193,7 @@ export class PlaceSearch {
     const { damage } = this;
     const { files } = this.deps;
     if (decision.kind === 'ask' && decision.replaces === 0n && this.wasRemovedAsDead(repairs))
-      return `the cluster has removed this member, and another member may have replaced it. To join again, ${recoverAdvice.rejoin(decision.leader.url)}`;
+      return `the cluster lists no member at ${view.ownUrls}, so it may have replaced this member as a dead voter. To join again, ${recoverAdvice.rejoin(decision.leader.url)}`;
     const pauseMs = damage === undefined ? 0 : files.pauseMs(repairs);
     if (pauseMs > 0) {
       const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${files.history.path} is deleted`;
