@@ -57,7 +57,9 @@ export class SilentVoters {
     });
   }
 
-  /** Updates the knowledge, and returns the responses of the others. It sends nothing while all voters are connected. */
+  /**
+   * Updates the knowledge, and returns the responses of the others. It sends nothing while all voters are connected.
+   */
   async update(): Promise<ReadonlyMap<bigint, Witness>> {
     const { member } = this.deps;
     const isOther = ({ id }: MemberInfo) => id !== member.memberId;

@@ -19,9 +19,9 @@ const operationCount = 3;
 const votersMax = 5;
 
 /**
- * Wipes, damages and adds members of a cluster that gets no command, moves, copies and replaces them, and runs other clusters at
- * its addresses. It checks that the clusters stay apart, and that the right one keeps every write and becomes whole
- * again.
+ * Wipes, damages and adds members of a cluster that gets no command, moves, copies and replaces them, and runs other
+ * clusters at its addresses. It checks that the clusters stay apart, and that the right one keeps every write and
+ * becomes whole again.
  */
 export function runAutopilotModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new AutopilotModel(seed, deps).run();
