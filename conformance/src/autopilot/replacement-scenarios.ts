@@ -4,7 +4,7 @@ import { waitUntil } from '@quorate/harness';
 import { damageFiles } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { idOf, type Site, whenWhole } from './site.ts';
+import { idOf, type Site, startAll, whenWhole } from './site.ts';
 
 const removalFlag = '--remove-dead-voters-after=4s';
 const writerCount = 4;
@@ -102,6 +102,12 @@ async function returnAfterRemoval(site: Site): Promise<void> {
   await dead.expectLog(/replaced this member as a dead voter/);
   await whenWhole(machines, { isObsolete: ({ peerURLs }) => String(peerURLs) === dead.peerUrl });
   assert.deepEqual(await Promise.all(machines.map(idOf)), ids);
+  // The advice of that warning brings the machine back.
+  const [, url] = /--keep=([^`]+)`/.exec(await dead.expectLog(/as a dead voter/)) ?? [];
+  await dead.stop();
+  await dead.recover(`--keep=${url}`);
+  await startAll([...machines, dead]);
+  assert.equal(await dead.get('key'), 'value');
 }
 
 export const replacementScenarios: readonly Scenario[] = [
