@@ -20,7 +20,7 @@ const subjectTable: readonly (readonly [topic: string, title: string, names: str
     'Cluster membership',
     'initial-cluster* strict-reconfig-check max-learners downgrade-* force-new-cluster',
   ],
-  ['autopilot', 'Autopilot', 'autopilot* join* leader-priority'],
+  ['autopilot', 'Autopilot', 'autopilot* join* remove-dead-* leader-priority'],
   ['discovery', 'Discovery', 'discovery-*'],
   ['tls', 'TLS', '*cert-* *key-file *ca-file *crl-file *auto-tls peer-skip-* cipher-suites tls-*'],
   ['auth', 'Authentication', 'auth-* initial-auth initial-root-password-file bcrypt-cost audit-log'],
