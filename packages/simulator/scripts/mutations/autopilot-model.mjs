@@ -118,4 +118,28 @@ export const autopilotModel = [
     detectedAt: 1,
     edits: [edit('address/copy-check.js', 'this.knownUrls(senderId)', '[]')],
   },
+  {
+    name: 'a dead voter needs no replacement',
+    why: 'A cluster that an operator has grown shrinks when a voter is down.',
+    detectedAt: 1,
+    edits: [edit('members/decide-removal.js', '< death.votersMin', '< 0')],
+  },
+  {
+    name: 'a dead voter is judged by the leader alone',
+    why: 'A voter that is only cut off from the leader is removed.',
+    detectedAt: 1,
+    edits: [edit('members/silent-voters.js', 'if (!report)', 'if (!report || report.silentMs === 0)')],
+  },
+  {
+    name: 'a dead voter is replaced by a repaired one',
+    why: 'A death during a repair shrinks the cluster.',
+    detectedAt: 5,
+    edits: [edit('members/silent-voters.js', '+ this.returning.length', '')],
+  },
+  {
+    name: 'a dead voter repairs itself after its removal',
+    why: 'A removed machine with damaged files becomes a further voter.',
+    detectedAt: 2,
+    edits: [edit('start/place-search.js', 'this.wasRemovedAsDead(repairs)', 'false')],
+  },
 ].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

@@ -119,17 +119,20 @@ export class MachineFaults {
     await this.reviveLater(death);
   }
 
-  /** A voter is cut off from the leader, or from all members but one, while another voter joins. */
+  /** A voter is cut off from all members but one follower, while another voter joins. */
   private async growBesideCut(): Promise<void> {
     const { piloted } = this;
     const { cluster, members, random } = piloted;
+    const witness = pick(random, members);
+    const { flags } = witness;
+    // The autopilot would otherwise move the leadership to the only member that reaches all voters.
+    witness.flags = [...flags, '--leader-priority=0'];
+    await this.restart(witness);
+    witness.flags = flags;
     await this.calmDown();
-    await piloted.until(() => cluster.leader() !== undefined);
-    const followers = members.filter((node) => node !== cluster.leader());
-    const node = pick(random, followers);
-    const witness = followers.find((other) => other !== node);
-    const others = cluster.nodes.filter((other) => other !== node && other !== witness);
-    const unreachable = chance(random, 0.5) ? others : others.filter((other) => other === cluster.leader());
+    const candidates = members.filter((other) => other !== witness && other !== cluster.leader());
+    const node = pick(random, candidates);
+    const unreachable = cluster.nodes.filter((other) => other !== node && other !== witness);
     const forMs = deadAfterMs + 2 * noticeMs;
     cluster.network.cutBetween([node], unreachable, 'drop', cluster.scheduler.nowMs + forMs);
     this.startMachine();
