@@ -83,6 +83,7 @@ export class MachineFaults {
     const voters = members.length;
     for (let i = 0; i < count; i++) this.kill(voters);
     await cluster.scheduler.delay(pick(random, [0, between(random, 0, 2 * deadAfterMs)]));
+    let mayHaveForgotten = false;
     for (let left = count - 1; left >= 0; left--) {
       const machine = this.startMachine();
       const fault = pick(random, ['none', 'new leader', 'restarts', 'all restart', 'disturb'] as const);
@@ -95,8 +96,8 @@ export class MachineFaults {
       const listed = () => this.deaths.filter(({ id }) => !members.some(({ member }) => member?.cluster.isRemoved(id)));
       const isRemoved = await piloted.until(() => listed().length <= left, deadAfterMs + 4 * noticeMs);
       // These faults may leave no member that knows whether the new voter has joined after the death.
-      if (fault !== 'disturb' && fault !== 'all restart')
-        piloted.check('replaced', isRemoved, 'a dead voter stays although its replacement votes');
+      mayHaveForgotten ||= fault === 'disturb' || fault === 'all restart';
+      if (!mayHaveForgotten) piloted.check('replaced', isRemoved, 'a dead voter stays although its replacement votes');
       while (listed().length > left) await this.removeAsOperator(listed()[0] as Death);
       // One replacement must not pay for two removals.
       if (left > 0) await cluster.scheduler.delay(noticeMs);
