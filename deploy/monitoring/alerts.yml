@@ -287,7 +287,7 @@ groups:
           summary: A member may lack the memory to install a snapshot.
           description: >-
             The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Compact
-            the history. If that is not enough, raise the memory limit of all members, or delete keys and compact.
+            the history. If that is not enough, restart all members with a higher memory limit, or delete keys and compact.
           runbook: docs/memory.md#how-much-a-member-needs
 
       - alert: QuorateKeyMemoryFull
@@ -298,7 +298,7 @@ groups:
           summary: A member rejects new keys and leases, or soon will.
           description: >-
             The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Compact
-            the history. If that is not enough, raise the memory limit of all members, or delete keys and compact.
+            the history. If that is not enough, restart all members with a higher memory limit, or delete keys and compact.
           runbook: docs/memory.md#how-much-a-member-needs
 
       - alert: QuorateWriteLimitNear

@@ -27,7 +27,7 @@ export const nodeLayer = (major: number) =>
   layerOf(
     `node-${major}`,
     `umask 022; mkdir -p usr/local/{etc,lib/node_modules}
-    tar -xzf "$(npm pack --silent node-linux-${process.arch}@${major})" -C usr/local --no-same-owner --strip-components=1 package/bin/node
+    tar -xzf "$(npm pack --silent node-linux-${process.arch}@${major})" -C usr/local --no-same-owner --strip-components=1 package/bin/node package/LICENSE
     rm ./*.tgz
     cp -rL "$(dirname "$(readlink -f "$(command -v npm)")")/.." usr/local/lib/node_modules/npm
     ln -s ../lib/node_modules/npm/bin/npm-cli.js usr/local/bin/npm

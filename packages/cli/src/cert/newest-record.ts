@@ -23,8 +23,8 @@ import { configDirOf, configFileName, yamlOptions } from './settings-files.ts';
 const timeoutMs = 5_000;
 
 /**
- * Gives all members new certificates after a change of the CAs, the token, the revocations or the members. An earlier record then
- * shows itself by not knowing these certificates.
+ * Gives all members new certificates after a change of the CAs, the token, the revocations or the members. An earlier
+ * record then shows itself by not knowing these certificates.
  */
 export async function markChange(folder: ClusterFolder, before: ClusterRecord, after: ClusterRecord) {
   const stateOf = (record: ClusterRecord) =>

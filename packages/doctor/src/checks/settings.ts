@@ -23,6 +23,7 @@ const effects: ReadonlyMap<string, string> = new Map([
   ['auth-token', 'A member rejects the tokens of the other members, so clients must log in again when they switch.'],
   ['auth-token-ttl', 'A token expires at some members while it is still valid at the others.'],
   ['join-token-file', 'A leader with another token neither adds, replaces nor promotes a member.'],
+  ['remove-dead-voters-after', 'The value of the leader counts, and a voter with the value 0 prevents each removal.'],
   ['write-limits', 'A client evades a limit if it writes through another member.'],
 ]);
 

@@ -42,8 +42,10 @@ export function ownSettings(deps: Deps, config: MemberConfig): ReadonlyMap<strin
   ]);
   if (tokenType === 'simple') settings.set('auth-token-ttl', { value: String(config.authTokenTtlSeconds) });
   // A permanent learner runs without the autopilot, and so without the token.
-  if (config.autopilot !== undefined)
+  if (config.autopilot !== undefined) {
     settings.set('join-token-file', { value: joinToken === undefined ? none : 'a token', secret: joinToken });
+    settings.set('remove-dead-voters-after', { value: formatDuration(config.autopilot.deadAfterMs ?? 0) });
+  }
   return settings;
 }
 
