@@ -12,9 +12,10 @@ const connectionMessage =
 /** Collects what goes wrong in a page: exceptions, and what the content security policy has refused. */
 export function errorsOf(page: Page): readonly string[] {
   const errors: string[] = [];
-  page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
+  const add = (text: string) => connectionMessage.test(text) || errors.push(text);
+  page.on('pageerror', (error) => add(error.stack ?? error.message));
   page.on('console', (message) => {
-    if (message.type() === 'error' && !connectionMessage.test(message.text())) errors.push(message.text());
+    if (message.type() === 'error') add(message.text());
   });
   return errors;
 }
