@@ -6,8 +6,8 @@
 groups:
   - name: quorate-availability
     rules:
-      # A job counts as a cluster for a week after its last metrics. After you remove a cluster on purpose, silence this
-      # alert for that week. Only the name of its job tells of a cluster that Prometheus has never reached.
+      # A job counts as a cluster for a week after its last metrics. After you remove a cluster or rename its job,
+      # silence this alert for that week. Only the name of its job tells of a cluster that Prometheus has never reached.
       - alert: QuorateClusterDown
         expr: |
           (

@@ -108,7 +108,7 @@ async function checkCluster({ flags }: Invocation): Promise<Findings> {
     // A client would wait for a member that it cannot reach, and the check fails anyway.
     problems.push(...(found.length > 0 ? found : await problemsOfClients(folder, record, timeoutMs)));
     const members = counted(membersOf(record).length, 'running member');
-    notes.push(found.length > 0 ? copyAdvice : `Tested ${members}: each uses the files of its folder.`);
+    notes.push(found.length > 0 ? copyAdvice : `Tested ${members}: each uses the certificates of its folder.`);
   }
   return { rows, problems, notes };
 }

@@ -36,8 +36,7 @@ type Reaction =
 const responseLengthMax = 1_000_000;
 const emptySettingsFrame = '\0\0\0\x04\0\0\0\0\0';
 
-export const copyAdvice =
-  "Copy each member's folder to its machine. A new cluster responds only when all members run. A member that runs etcd also needs a restart.";
+export const copyAdvice = `Copy each member's folder to its machine. A new cluster responds only when all members run. A member that runs etcd also needs a restart. For a member that has left the cluster, run "quorate cert revoke" with its name.`;
 
 /**
  * Tests whether the running members use the files that their folders have now. It works with etcd too.

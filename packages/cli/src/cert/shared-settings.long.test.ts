@@ -12,7 +12,8 @@ test('add-member gives a new member the settings that all other members have', a
     const text = readFileSync(pathOf(name), 'utf8')
       .replace('shutdown-delay: 5s\n', '')
       .replace('peer-transport-security:\n', '$&  allowed-cn: [peer]\n');
-    const shared = 'quota-backend-bytes: 8589934592\nauto-compaction-retention: "2"\naudit-log: /var/log/audit\n';
+    const quota = name === 'm1' ? '8589934592' : '8GiB';
+    const shared = `quota-backend-bytes: ${quota}\nauto-compaction-retention: "2"\naudit-log: /var/log/audit\n`;
     writeFileSync(pathOf(name), `${text}${shared}force-new-cluster: true\n${lines}`);
   };
   edit('m1', 'leader-priority: 2\n');

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { attempt } from '@quorate/base';
 import { listed } from '@quorate/text-formats';
+import { readSize } from 'quorate/parts';
 import { parse, parseDocument } from 'yaml';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import { type ClusterRecord, folderOf, type Member, membersOf } from './cluster-record.ts';
@@ -24,6 +25,10 @@ function settingsOf(text: string): Settings | undefined {
   );
   return new Map(entries);
 }
+
+/** A size has several spellings, such as `4MiB` and `4194304`. */
+const meaningOf = (key: string, value: unknown): unknown =>
+  (/-bytes$|^memory-limit$/.test(key) ? readSize(String(value)) : undefined) ?? value;
 
 /** Tells whether a value has the name or a host of the member, as a path or a URL may. */
 function mentions(value: unknown, { name, hosts }: Member): boolean {
@@ -57,7 +62,9 @@ export async function writeSharedSettings(
   const [shared, differing]: [string[], string[]] = [[], []];
   for (const key of new Set(changes.flatMap((one) => [...one.keys()]))) {
     const value = changes[0]?.get(key);
-    const isEqual = changes.every((one) => one.has(key) && isDeepStrictEqual(one.get(key), value));
+    const isEqual = changes.every(
+      (one) => one.has(key) && isDeepStrictEqual(meaningOf(key, one.get(key)), meaningOf(key, value)),
+    );
     const isShared = isEqual && !(others.length === 1 && mentions(value, others[0] as Member));
     (isShared ? shared : differing).push(key.replace('/', '.'));
     if (isShared && value === undefined) document.deleteIn(key.split('/'));

@@ -32,13 +32,12 @@ dashboardSuite('the connections of watches', {
       page.on('request', (request) => request.url().includes('/v3/watch') && posts.push(request.method()));
       await open('live?prefix=/lost/');
       await page.getByText('Watching').waitFor();
-      const socket = page.waitForEvent('websocket');
       front.disconnect();
       await put(endpoint, '/lost/large', 'x'.repeat(1_000_000));
       await post(endpoint, 'kv/deleterange', { key: btoa('/lost/large') });
-      await socket;
       await page.getByRole('link', { name: '/lost/large' }).nth(1).waitFor();
       assert.ok(!posts.includes('POST'));
+      assert.equal(front.socketCount, 1);
     });
 
     testPage('a watch works behind a proxy that passes no upgrades', async ({ page, endpoint, front }) => {

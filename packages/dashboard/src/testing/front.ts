@@ -95,6 +95,10 @@ export class Front {
     this.passesUpgrades = passesUpgrades;
   }
 
+  get socketCount(): number {
+    return this.upgraded.size;
+  }
+
   /** Makes all requests fail, or forwards them again. */
   setReachable(isReachable: boolean): void {
     this.isReachable = isReachable;

@@ -176,16 +176,17 @@ function textsOf(object: unknown): Texts {
   return new Map(Object.entries(object ?? {}).filter(([, text]) => typeof text === 'string'));
 }
 
-/** Takes the upper median of each limit, so that a single voter with a smaller limit never decides. */
+/**
+ * Takes the upper median of each limit, so that a single voter with a smaller limit never decides. etcd reports no
+ * limits, and may have any.
+ */
 function limitsOf(voters: readonly Texts[]): VoterLimits {
   const median = (name: string) => {
-    const limits = voters.flatMap((values) => parseLimit(values.get(name)) ?? []).sort((a, b) => a - b);
-    return limits[limits.length >> 1];
+    const limits = voters.map((values) => parseLimit(values.get(name)) ?? Number.POSITIVE_INFINITY);
+    return limits.sort((a, b) => a - b)[limits.length >> 1] ?? 0;
   };
-  const memoryLimitBytes = median('memory-limit');
   return {
-    quotaBytes: median('quota-backend-bytes') ?? 0,
-    indexBytes:
-      memoryLimitBytes === undefined ? 0 : memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 }).indexBytes,
+    quotaBytes: median('quota-backend-bytes'),
+    indexBytes: memoryBudgetOf({ memoryLimitBytes: median('memory-limit'), requestBytesMax: 0 }).indexBytes,
   };
 }

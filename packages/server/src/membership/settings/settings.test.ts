@@ -131,6 +131,12 @@ for (const [name, quotas, expected] of [
     assert.deepEqual([limitsAtStart, monitor.voterLimits?.quotaBytes], [undefined, expected]);
   });
 
+test('the limits of a single voter beside etcd are not those of the voters', async (t) => {
+  const small = withFlags('--quota-backend-bytes=1', '--memory-limit=128MiB');
+  const { monitor } = await compare(t, small, { isEtcd: true }, { isEtcd: true });
+  assert.deepEqual(monitor.voterLimits, { quotaBytes: Number.POSITIVE_INFINITY, indexBytes: Number.POSITIVE_INFINITY });
+});
+
 test('a voter with a smaller quota neither compacts the history nor stops the writes', async (t) => {
   const { cluster, clock, leader, follower } = await startTimed(t, { size: 3, flags: ['--autopilot'] });
   await cluster.restart(follower, '--quota-backend-bytes=300000');
