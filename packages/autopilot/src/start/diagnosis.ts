@@ -12,6 +12,7 @@ import { type Peer, runningOf, survey } from './survey.ts';
 export type DiagnosisDeps = AutopilotDeps & InspectionDeps;
 
 export interface DiagnosisOptions extends AutopilotOptions {
+  readonly flags: { readonly name: string };
   readonly layout: DataDirectoryLayout;
   readonly advertisedUrls: readonly string[];
   /** The URLs of this member in `--initial-cluster`. */
@@ -57,7 +58,9 @@ export class Diagnosis {
       return { kind: 'unusable', text: 'this member has started under an id that the cluster no longer has' };
     const knownUrls = this.withoutOwn(failed?.knownUrls ?? (error.data as readonly string[] | undefined) ?? []);
     const leader = runningOf(await this.surveyOthers(knownUrls)).find(isLeader);
-    const listed = memberAt(leader?.members ?? [], this.ownUrls);
+    // Another member may have taken over one of the URLs. A member that has never started has no name.
+    const namesakes = leader?.members.filter(({ name }) => name === options.flags.name || name === '') ?? [];
+    const listed = memberAt(namesakes, this.ownUrls);
     if (listed !== undefined && listed.id !== failed?.id)
       return { kind: 'different', text: 'the directory is from before an earlier repair of this member' };
     deps.logger.warn('autopilot leaves a removed member out', {

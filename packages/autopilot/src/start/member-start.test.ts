@@ -253,6 +253,13 @@ test('a removed member stays away, unless a repair has replaced its id or its lo
   }
 });
 
+test('a removed member stays out if a member with another name has its URL now', async () => {
+  const fixture = await StartFixture.create();
+  await new LogStatusFile(fixture.disk, layout).save({ kind: 'complete' });
+  fixture.members = fixture.members.map((one) => (one.id === 1n ? { ...one, id: 5n, name: 'other' } : one));
+  assert.ok(hasCode(await fixture.fail(new CodedError('member/removed', 'removed')), 'member/removed'));
+});
+
 test('a wiped member that waits remembers a cluster which only its contacts have shown', async () => {
   const fixture = await wiped();
   fixture.contacts = [urlOf(2)];
