@@ -212,13 +212,16 @@ async function bundleWithPositions(folder, { plugins = [], ...options }, importe
   /** @type {Map<string, Buffer>} */
   const files = new Map();
   // The table of positions makes esbuild's comments with the names of the sources needless. Their lines stay.
-  const withoutNames = (/** @type {string} */ code) =>
-    code.replace(/^\/\/ (.+)$/gm, (line, name) => (Object.hasOwn(metafile.inputs, name) ? '' : line));
+  // esbuild also keeps the comments on the members of classes, which the declarations have too.
+  const withoutComments = (/** @type {string} */ code) =>
+    code
+      .replace(/^\/\/ (.+)$/gm, (line, name) => (Object.hasOwn(metafile.inputs, name) ? '' : line))
+      .replace(/^ +\/\*\* [^*@\n]+ \*\/$/gm, '');
   const texts = new Map(outputFiles.map(({ path, text }) => [path, text]));
   for (const [path, text] of texts) {
     if (path.endsWith('.map')) continue;
     const { code, table } = withPositionTable(texts.get(`${path}.map`) ?? '', text, folder);
-    files.set(path, Buffer.from(withoutNames(code))).set(`${path}.positions`, table);
+    files.set(path, Buffer.from(withoutComments(code))).set(`${path}.positions`, table);
   }
   return { files, inputs: [...Object.keys(metafile.inputs), ...workerInputs] };
 }

@@ -34,7 +34,7 @@ export async function bundlePage(page) {
     splitting: isModule,
     minify: true,
     format: isModule ? 'esm' : 'iife',
-    target: ['chrome111', 'firefox113', 'safari16.4'],
+    target: ['chrome126', 'firefox126', 'safari18'],
     jsx: 'automatic',
     jsxImportSource: 'preact',
     // The content security policy forbids WebAssembly, and Firefox logs each attempt as an error.
