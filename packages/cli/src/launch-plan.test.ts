@@ -89,7 +89,7 @@ test('Node.js starts with the plan beside a size for the whole heap', async () =
     { args: ['backup', 'run'], NODE_OPTIONS: '--max_heap_size=1024 --max-old-space-size=900' },
   ];
   for (const { args, ...env } of cases) {
-    const words = [...optionsOfV8(args, env), '-p', 'v8.getHeapStatistics().heap_size_limit / 2 ** 20'];
+    const words = [...optionsOfV8(args, env), '-p', 'String(v8.getHeapStatistics().heap_size_limit / 2 ** 20)'];
     const { stdout, stderr } = await run(process.execPath, words, { env });
     assert.ok(Math.abs(Number(stdout) - 1024) < 128, stdout + stderr);
   }
