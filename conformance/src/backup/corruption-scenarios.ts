@@ -34,6 +34,13 @@ async function raiseAlarm(corrupt: Machine): Promise<void> {
   await request(corrupt, 'Maintenance.Alarm', { action: activate, memberID, alarm: corruptType });
 }
 
+/** Returns an endpoint that no member advertises. A job finds no further members through such an endpoint. */
+async function behindProxy(site: BackupSite, machine: Machine): Promise<string> {
+  const link = await site.blockedLink(machine);
+  link.unblock();
+  return `127.0.0.1:${link.port}`;
+}
+
 async function useAnotherMember(site: BackupSite): Promise<void> {
   const { target } = site;
   const machines = await site.startThree();
@@ -42,7 +49,7 @@ async function useAnotherMember(site: BackupSite): Promise<void> {
   await corruptFirst(machines);
   // The job takes any endpoint that responds, so only the corrupt member responds at first.
   const link = await site.blockedLink(good);
-  const job = await site.startJob({ endpoint: `${corrupt.endpoint},127.0.0.1:${link.port}` });
+  const job = await site.startJob({ endpoint: `${await behindProxy(site, corrupt)},127.0.0.1:${link.port}` });
   await job.whenSaved(revision);
   link.unblock();
   assert.deepEqual(await target.export('key'), { key: value.toUpperCase() });
@@ -77,7 +84,7 @@ async function runWithCorruptMember(site: BackupSite, flags: readonly string[]):
   const goodFiles = snapshotsAndHashes(site);
   await corruptFirst(machines);
   await raiseAlarm(corrupt);
-  const job = await site.startJob(corrupt, flags);
+  const job = await site.startJob({ endpoint: await behindProxy(site, corrupt) }, flags);
   await job.waitFor('any health', () => true);
   // The snapshots of a job on a good member show that the first job has had the time for some too.
   const target = site.newTarget('witness');
