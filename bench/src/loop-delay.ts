@@ -16,7 +16,7 @@ const keys = 1_000_000;
 const timeoutMs = 300_000;
 
 /** Reads the delays since the last read. The metric of the server restarts with each read. */
-async function readDelays(server: Server): Promise<{ p999: number; max: number }> {
+export async function readDelays(server: Server): Promise<{ p999: number; max: number }> {
   const text = await (await fetch(`${server.url}/metrics`)).text();
   const read = (quantile: string) =>
     Number(new RegExp(`^quorate_event_loop_delay_seconds\\{quantile="${quantile}"\\} (\\S+)$`, 'm').exec(text)?.[1]) *

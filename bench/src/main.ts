@@ -26,6 +26,8 @@ import { beforeCommand, etcdCommand, findProgram, type ServerKind } from './serv
 import { compareSlowMembers, troubles } from './slow-member.ts';
 import { sortCases } from './sort-cases.ts';
 import { stalledCases } from './stalled-cases.ts';
+import { allRows } from './sweep/all-rows.ts';
+import { sweep } from './sweep/sweep.ts';
 import { compareTools } from './tools.ts';
 import { measureTransfer } from './transfer.ts';
 
@@ -47,6 +49,9 @@ const { values: options } = parseArgs({
     directory: { type: 'string' },
     'leader-faults': { type: 'boolean', default: false },
     'mix-with': { type: 'string' },
+    sweep: { type: 'boolean', default: false },
+    seed: { type: 'string', default: '1' },
+    via: { type: 'string', multiple: true },
     cold: { type: 'boolean', default: false },
     listers: { type: 'boolean', default: false },
     'listers-minutes': { type: 'string', default: '10' },
@@ -80,6 +85,12 @@ async function main(): Promise<void> {
   const both: ServerKind[] = etcd === undefined ? ['quorate'] : ['etcd', 'quorate'];
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
   const machine = `${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`;
+  if (options.sweep) {
+    console.log(machine);
+    const seed = Number(options.seed);
+    writeReport({ etcd, seed, results: await sweep(choose(allRows), { seed, via: options.via }) });
+    return;
+  }
   if (options.defragment !== undefined) {
     for (const kind of kinds) await measureDefragment(kind, Number(options.defragment));
     return;
@@ -196,7 +207,11 @@ async function compareServers(
   }
   const below = rowsBelowGoal(rows);
   if (below.length > 0) console.log(`\nbelow their goal, the worst first:\n${below.map(formatRow).join('\n')}\n`);
-  const report = { date: new Date().toISOString(), etcd, node: process.version, cores: cpus().length, rounds, rows };
+  writeReport({ etcd, rounds, rows });
+}
+
+function writeReport(figures: object): void {
+  const report = { date: new Date().toISOString(), node: process.version, cores: cpus().length, ...figures };
   const target = options.json ?? 'bench/results/latest.json';
   if (options.json === undefined) mkdirSync('bench/results', { recursive: true });
   writeFileSync(target, `${JSON.stringify(report, null, 2)}\n`);

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 /** The resources that a process has used since its start. */
 export interface Usage {
@@ -34,4 +34,30 @@ export function readUsage(pid: number): Usage {
     peakBytes: field('VmHWM') * 1024,
     anonymousBytes: field('RssAnon') * 1024,
   };
+}
+
+/** Returns the times in which a thread has run, and in which it has waited for a core. */
+function threadTimes(pid: number, thread: string | number): { runMs: number; waitMs: number } {
+  const [run = 0, wait = 0] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8').split(' ').map(Number);
+  return { runMs: run / 1e6, waitMs: wait / 1e6 };
+}
+
+/** Returns the processor time of the living threads of a process. Unlike `readUsage`, it does not count in ticks. */
+export function exactCpuMs(pid: number): number {
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + threadTimes(pid, thread).runMs, 0);
+}
+
+/** Returns a function that tells which share of its busy time since now the main thread has had a core. */
+export function watchRunningShare(pid: number): () => number {
+  const before = threadTimes(pid, pid);
+  return () => {
+    const now = threadTimes(pid, pid);
+    const runMs = now.runMs - before.runMs;
+    return runMs === 0 ? 1 : runMs / (runMs + now.waitMs - before.waitMs);
+  };
+}
+
+/** Sets the `peakBytes` of a process to its present memory. */
+export function resetPeakBytes(pid: number): void {
+  writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }

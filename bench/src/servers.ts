@@ -32,6 +32,7 @@ const programs = {
 /** A running server with its own data directory. */
 export interface Server {
   readonly kind: ServerKind;
+  readonly pid: number;
   readonly port: number;
   readonly url: string;
   /** Serves `/health` and `/metrics` without TLS. */
@@ -135,6 +136,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
   });
   return {
     kind,
+    pid: server.child.pid,
     port,
     url: server.clientUrl,
     metricsUrl,
