@@ -25,20 +25,23 @@ export const allocateUnsafe: (size: number) => Uint8Array = native
   ? (size) => new Uint8Array(native.allocUnsafeSlow(size).buffer)
   : (size) => new Uint8Array(size);
 
+/** A loop compares up to this length faster than a native call. */
+const comparedInLoopMax = 48;
+
 /** Compares byte by byte, as memcmp does in C; a prefix sorts first. The result is negative, 0 or positive. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i++) {
+  // Most arrays differ in their first bytes.
+  const looped = length > comparedInLoopMax && native !== undefined ? 8 : length;
+  for (let i = 0; i < looped; i++) {
     const difference = (a[i] as number) - (b[i] as number);
     if (difference !== 0) return difference;
   }
-  return a.length - b.length;
+  return native !== undefined && looped < length ? native.compare(a, b) : a.length - b.length;
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
+  return a.length === b.length && compareBytes(a, b) === 0;
 }
 
 /** Returns a copy with its own memory, which keeps no larger buffer alive. */
