@@ -1,5 +1,6 @@
-import { allocate, type etcdserverpb, varintLength, writeField } from '@quorate/api';
+import { allocate, type etcdserverpb, varintLength, writeField, writeVarint } from '@quorate/api';
 import { assert, type BytePart, type ByteSource, copyBytes, type Steps } from '@quorate/base';
+import { bareKeyLength, wantsBareKeys, writeBareKey } from './bare-key.ts';
 import { fieldHead } from './encoded.ts';
 import { ItemSource, shortItemBytes } from './item-source.ts';
 import { Pins } from './pins.ts';
@@ -85,17 +86,20 @@ export class KeyValueList implements KeyReceiver {
       content.ownChanges.set(id, sub);
     }
     const knownLength = knownLengthOfFound(store, id);
-    let keyValue = request?.keysOnly === true ? keyValueOf(store, request, id, main, sub) : undefined;
-    const length = keyValue?.length ?? knownLength ?? locateRecord(store, main, sub).length;
+    const isBare = this.inline === undefined && wantsBareKeys(request);
+    let keyValue = request?.keysOnly === true && !isBare ? keyValueOf(store, request, id, main, sub) : undefined;
+    const length = isBare
+      ? bareKeyLength(store, id, main, store.metadataOf(id, main, sub))
+      : (keyValue?.length ?? knownLength ?? locateRecord(store, main, sub).length);
     const bytes = fieldBytes(length);
     if (bytes > content.longestBytes) content.longestBytes = bytes;
     this.bytes += bytes;
     size.bytes += bytes;
     if (this.inline !== undefined && size.inlineBytesLeft < 0) this.becomeLong();
-    if (this.inline !== undefined || this.readsAll) keyValue ??= store.record(main, sub);
+    if (this.inline !== undefined || (this.readsAll && !isBare)) keyValue ??= store.record(main, sub);
     this.inline?.push(keyValue as Uint8Array);
     this.remember(id);
-    return (keyValue?.length ?? 0) + (knownLength === undefined ? lookupBytes : 0);
+    return (isBare ? length : (keyValue?.length ?? 0)) + (knownLength === undefined ? lookupBytes : 0);
   }
 
   private becomeLong(): void {
@@ -200,7 +204,11 @@ class StoredKeyValues extends ItemSource {
       this.prefetch();
       return 0;
     }
-    let position = request?.keysOnly === true ? 0 : this.writeShortRecords(target, end);
+    let position = wantsBareKeys(request)
+      ? this.writeBareKeys(target, end)
+      : request?.keysOnly === true
+        ? 0
+        : this.writeShortRecords(target, end);
     // The next chunk has room for a whole record.
     if (position > 0 && end === target.length) return position;
     while (this.next < this.ids.length && position < end && !this.mustPrefetch) {
@@ -217,6 +225,22 @@ class StoredKeyValues extends ItemSource {
       position = writeField((field << 3) | 2, keyValue ?? this.record(length), target, position);
       // A key without its value may have needed the whole record.
       if (keyValue !== undefined && store.superseded.liveBytes(id) > shortItemBytes && this.next % 8 === 0) break;
+    }
+    return position;
+  }
+
+  /** Writes the keys straight from the index, as long as even the longest one fits. */
+  private writeBareKeys(target: Uint8Array, end: number): number {
+    const { store, field, longestBytes } = this.content;
+    let position = 0;
+    while (this.next < this.ids.length && position + longestBytes <= end) {
+      const id = this.ids[this.next++] as number;
+      this.find(id);
+      const { foundMain: main, foundSub: sub } = store.index;
+      const metadata = store.metadataOf(id, main, sub);
+      target[position] = (field << 3) | 2;
+      position = writeVarint(bareKeyLength(store, id, main, metadata), target, position + 1);
+      position = writeBareKey(store, id, main, metadata, target, position);
     }
     return position;
   }

@@ -109,7 +109,7 @@ export class KeyValueEncoder {
     const valueLength = valueEnd - valueStart;
     this.reserve(recordLengthOf(keyEnd - keyStart, create, mod, version, valueLength, lease));
     const { target } = this;
-    let at = writeRevisions(create, mod, version, target, writeBytes(0x0a, key, keyStart, keyEnd, target, this.start));
+    let at = writeRecordHead(key, keyStart, keyEnd, create, mod, version, target, this.start);
     if (valueLength > 0) at = writeBytes(0x2a, value, valueStart, valueEnd, target, at);
     if (lease !== 0n) {
       target[at++] = 0x30;
@@ -122,7 +122,7 @@ export class KeyValueEncoder {
   putShared(key: Uint8Array, create: number, mod: number, version: number, value: Uint8Array): SplitBytes {
     this.reserve(recordLengthOf(key.length, create, mod, version, value.length, 0n) - value.length);
     const { target } = this;
-    const at = writeRevisions(create, mod, version, target, writeBytes(0x0a, key, 0, key.length, target, this.start));
+    const at = writeRecordHead(key, 0, key.length, create, mod, version, target, this.start);
     target[at] = 0x2a;
     return new SplitBytes(this.finish(writeVarint(value.length, target, at + 1)), value);
   }
@@ -188,9 +188,20 @@ export function isWorthSharing(source: Uint8Array, valueLength: number): boolean
   return valueLength > sharedBytesMax && valueLength > source.buffer.byteLength * sharedFillMin;
 }
 
-function writeRevisions(create: number, mod: number, version: number, target: Uint8Array, position: number): number {
-  target[position] = 0x10;
-  let at = writeVarint(create, target, position + 1);
+/** Writes the fields of a KeyValue that precede its value, and returns the position after them. */
+export function writeRecordHead(
+  key: Uint8Array,
+  keyStart: number,
+  keyEnd: number,
+  create: number,
+  mod: number,
+  version: number,
+  target: Uint8Array,
+  position: number,
+): number {
+  let at = writeBytes(0x0a, key, keyStart, keyEnd, target, position);
+  target[at] = 0x10;
+  at = writeVarint(create, target, at + 1);
   target[at] = 0x18;
   at = writeVarint(mod, target, at + 1);
   target[at] = 0x20;

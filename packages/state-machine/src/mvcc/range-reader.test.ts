@@ -213,3 +213,32 @@ test('a chunked list keeps its elements beyond the first chunk', () => {
   for (let i = 0; i < 9000; i++) list.push(i);
   for (const i of [0, 1, 4095, 4096, 4097, 8192, 8999]) assert.equal(list.at(i), i);
 });
+
+test('keys_only at an old revision reads no record, unless the key was deleted later', (t) => {
+  const { store, write } = createStore();
+  for (let round = 0; round < 60; round++) write({ ka: 'v', kb: 'v' });
+  const reads = t.mock.method(store, 'record');
+  const versionsAt = (revision: number) => {
+    const reader = open(store, { keysOnly: true, revision });
+    reader.step(Number.POSITIVE_INFINITY);
+    return reader.result.kvs
+      .map((one) => mvccpb.KeyValue.decode(one))
+      .map((one) => `${one.createRevision} ${one.version}`);
+  };
+  for (let version = 1; version <= 60; version++)
+    assert.deepEqual(versionsAt(version + 1), [`2 ${version}`, `2 ${version}`]);
+  assert.equal(reads.mock.callCount(), 0);
+  write({ kb: null });
+  for (let round = 0; round < 100; round++) write({ kb: 'again' });
+  reads.mock.resetCalls();
+  assert.deepEqual(versionsAt(31), ['2 30', '2 30']);
+  assert.equal(reads.mock.callCount(), 1);
+});
+
+test('a sort by a number with a small limit does not collect the other keys', () => {
+  const { store, write } = createStore();
+  for (let i = 0; i < 300; i++) write({ [keyAt(i)]: 'v' });
+  const reader = open(store, { sortTarget: CREATE, sortOrder: DESCEND, limit: 1 });
+  for (; !reader.step(16);) assert(reader.sortedBytes < 100);
+  assert.deepEqual([keysOf(reader.result), reader.result.more], [[keyAt(299)], true]);
+});

@@ -1,5 +1,7 @@
-import { type ErrorSymbol, etcdserverpb, type FieldTable } from '@quorate/api';
+import { allocate, type ErrorSymbol, etcdserverpb, type FieldTable } from '@quorate/api';
 import { concatBytes, copyBytes } from '@quorate/base';
+import { bareKeyLength, writeBareKey } from './bare-key.ts';
+import { BestKeys, bestKeysMax } from './best-keys.ts';
 import { ChunkedList } from './chunked-list.ts';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
@@ -80,6 +82,8 @@ export class RangeReader {
   // These lists hold the matches that must be sorted, by position.
   private readonly ids = new ChunkedList<number>();
   private readonly sortNumbers = new ChunkedList<number>();
+  /** A sort by a number with a small limit collects its matches here instead. Locks and elections send such sorts. */
+  private readonly best: BestKeys | undefined;
   private sortValues: ValueOrder | undefined;
   private flatNumbers = new Float64Array(0);
   private flattenedCount = 0;
@@ -116,6 +120,9 @@ export class RangeReader {
     this.appendsDirectly = isInIndexOrder(request);
     const limit = isByKey && request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.collectMax = limit + (this.appendsDirectly ? 0 : 1);
+    const isByNumber = !isByKey && request.sortTarget !== SortTarget.VALUE;
+    this.best =
+      isByNumber && request.limit > 0 && request.limit < bestKeysMax ? new BestKeys(request.limit + 1) : undefined;
     // The index also counts the changes of the open transaction. Other readers must not see them while it is suspended.
     const isCurrent = this.atRevision === revision && !store.isSuspended;
     let count: number | undefined;
@@ -262,13 +269,23 @@ export class RangeReader {
       this.version = this.fields.version;
     } else ({ create: this.create, version: this.version } = this.store.metadataOf(id, foundMain, foundSub));
     if (!passesFilter(request, this.create, foundMain)) return;
-    this.ids.push(id);
     if (record !== undefined) {
       this.sortValues ??= new ValueOrder(this.store);
       this.sortValues.add(foundMain, foundSub, record, this.fields.valueStart, this.fields.valueEnd);
-    } else if (request.sortTarget === SortTarget.VERSION) this.sortNumbers.push(this.version);
-    else if (request.sortTarget === SortTarget.CREATE) this.sortNumbers.push(this.create);
-    else if (request.sortTarget === SortTarget.MOD) this.sortNumbers.push(foundMain);
+    } else if (request.sortTarget !== SortTarget.KEY) {
+      const rank = this.rankOf(foundMain);
+      if (this.best === undefined) this.sortNumbers.push(rank);
+      else this.best.add(id, rank);
+    }
+    if (this.best === undefined) this.ids.push(id);
+  }
+
+  /** Returns a number by which the current match is sorted in ascending order. */
+  private rankOf(mod: number): number {
+    const { sortTarget, sortOrder } = this.request;
+    const number =
+      sortTarget === SortTarget.VERSION ? this.version : sortTarget === SortTarget.CREATE ? this.create : mod;
+    return sortOrder === SortOrder.DESCEND ? -number : number;
   }
 
   private endScan(): void {
@@ -284,13 +301,14 @@ export class RangeReader {
       this.phase = 'done';
       return;
     }
+    for (const id of this.best?.ids ?? []) this.ids.push(id);
     const found = this.ids.length;
     result.more = request.limit > 0 && found > request.limit;
     this.fetchEnd = result.more ? request.limit : found;
     this.phase = 'fetch';
     const isDescending = request.sortOrder === SortOrder.DESCEND;
-    // The keys were collected in key order.
-    if (request.sortTarget === SortTarget.KEY) return;
+    // These keys are in order already.
+    if (request.sortTarget === SortTarget.KEY || this.best !== undefined) return;
     const { sortValues } = this;
     if (sortValues !== undefined) {
       this.sorter = new MergeSort(found, (a, b) => {
@@ -300,10 +318,7 @@ export class RangeReader {
     } else {
       const numbers = new Float64Array(found);
       this.flatNumbers = numbers;
-      this.sorter = new MergeSort(found, (a, b) => {
-        const order = (numbers[a] as number) - (numbers[b] as number);
-        return isDescending ? -order : order;
-      });
+      this.sorter = new MergeSort(found, (a, b) => (numbers[a] as number) - (numbers[b] as number));
     }
     this.phase = 'sort';
   }
@@ -379,9 +394,10 @@ export function keyValueOf(
     const { keyStart, keyEnd, create, mod, version, lease } = store.fields.read(record);
     return store.encoder.put(record, keyStart, keyEnd, create, mod, version, record, 0, 0, lease);
   }
-  const { create, version } = store.metadataOf(id, main, sub);
-  const key = store.index.keyBytes(id);
-  return store.encoder.put(key, 0, key.length, create, main, version, key, 0, 0, 0n);
+  const metadata = store.metadataOf(id, main, sub);
+  const keyValue = allocate(bareKeyLength(store, id, main, metadata));
+  writeBareKey(store, id, main, metadata, keyValue, 0);
+  return keyValue;
 }
 
 /** A fast path `supports` all values of a field, or takes only requests in which the field has its `default`. */

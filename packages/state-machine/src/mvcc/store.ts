@@ -457,9 +457,10 @@ export class MvccStore implements History, StoreState {
    */
   metadataOf(id: number, main: number, sub: number): KeyMetadata {
     const { index, metadata } = this;
-    const source = this.isNewest(id, main, sub) ? undefined : this.fields.read(this.record(main, sub));
-    metadata.create = source === undefined ? index.create(id) : source.create;
-    metadata.version = source === undefined ? index.version(id) : source.version;
+    const version = index.versionAt(id, main, sub);
+    const source = version > 0 ? undefined : this.fields.read(this.record(main, sub));
+    metadata.create = source?.create ?? index.create(id);
+    metadata.version = source?.version ?? version;
     return metadata;
   }
 

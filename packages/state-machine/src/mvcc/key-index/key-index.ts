@@ -105,16 +105,37 @@ export class KeyIndex {
     return this.records.float(id, RecordFloat.version);
   }
 
+  /**
+   * Returns the version of the key at its put (main, sub), or 0 if only the record has it, because the key was deleted
+   * later. With a version, {@link create} is also the create revision of that put.
+   */
+  versionAt(id: number, main: number, sub: number): number {
+    const version = this.version(id);
+    if (main === this.main(id) && sub === this.sub(id)) return version;
+    const { history } = this;
+    if (version === 0 || !history.findAt(this.records.int(id, RecordInt.history), main) || history.foundSub !== sub)
+      return 0;
+    // Each later change is a put, unless the key was created again. Then the result is not positive.
+    return main < this.create(id) ? 0 : Math.max(0, version - 1 - history.laterCount);
+  }
+
+  /** Returns the array that has the key at {@link keyStart}. It is valid until the key is compacted. */
+  keyChunk(id: number): Uint8Array {
+    return this.records.slab.chunkOf(this.records.int(id, RecordInt.keyRef));
+  }
+
+  keyStart(id: number): number {
+    return this.records.slab.positionOf(this.records.int(id, RecordInt.keyRef));
+  }
+
   keyLength(id: number): number {
     return this.records.int(id, RecordInt.keyLength);
   }
 
   /** Returns the key as a latin1 string. */
   keyText(id: number): string {
-    const { slab } = this.records;
-    const ref = this.records.int(id, RecordInt.keyRef);
-    const start = slab.positionOf(ref);
-    return latin1FromBytes(slab.chunkOf(ref), start, start + this.keyLength(id));
+    const start = this.keyStart(id);
+    return latin1FromBytes(this.keyChunk(id), start, start + this.keyLength(id));
   }
 
   /** Returns a copy of the key. */
@@ -422,10 +443,8 @@ export class KeyIndex {
   }
 
   private removeKey(id: number): void {
-    const { slab } = this.records;
-    const ref = this.records.int(id, RecordInt.keyRef);
-    const start = slab.positionOf(ref);
-    this.tree.remove(slab.chunkOf(ref), start, start + this.keyLength(id));
+    const start = this.keyStart(id);
+    this.tree.remove(this.keyChunk(id), start, start + this.keyLength(id));
     this.deletedKeyBytes -= this.keyLength(id);
     this.hash.remove(id);
     this.records.release(id);
@@ -478,10 +497,8 @@ export class KeyIndex {
   }
 
   private adjustLive(id: number, delta: 1 | -1): void {
-    const { slab } = this.records;
-    const ref = this.records.int(id, RecordInt.keyRef);
-    const start = slab.positionOf(ref);
-    this.tree.adjustLive(slab.chunkOf(ref), start, start + this.keyLength(id), delta);
+    const start = this.keyStart(id);
+    this.tree.adjustLive(this.keyChunk(id), start, start + this.keyLength(id), delta);
     this.deletedKeyBytes -= delta * this.keyLength(id);
   }
 }

@@ -42,6 +42,8 @@ export class RevisionHistory {
   foundMain = 0;
   foundSub = 0;
   foundTombstone = false;
+  /** The number of entries after the one that {@link findAt} has found. */
+  laterCount = 0;
 
   /** Returns the size of the pool in bytes. */
   get bytes(): number {
@@ -74,16 +76,19 @@ export class RevisionHistory {
 
   /** Finds the newest revision with main <= `atMain`. Returns false when there is none. */
   findAt(head: number, atMain: number): boolean {
-    for (let block = head; block !== 0;) {
+    for (let block = head, later = 0; block !== 0;) {
       const word = block & wordMask;
       const floats = this.floats[block >>> chunkWordBits] as Float64Array;
       const ints = this.ints[block >>> chunkWordBits] as Int32Array;
       const end = ints[(word << 1) + 2] as number;
       const start = ints[(word << 1) + 3] as number;
       if (start < end && (floats[word + 2 + start] as number) <= atMain) {
-        this.load(floats, ints, word, lastAtOrBelow(floats, word + 2, start, end, atMain));
+        const index = lastAtOrBelow(floats, word + 2, start, end, atMain);
+        this.load(floats, ints, word, index);
+        this.laterCount = later + end - 1 - index;
         return true;
       }
+      later += end - start;
       block = ints[word << 1] as number;
     }
     return false;
