@@ -1,15 +1,16 @@
 import {
   type AnyMessageCodec,
   cursor,
-  encodeBase64,
   type Field,
   readLength,
   readTag,
+  readUint,
   skipField,
   toJson,
   WireType,
 } from '@quorate/api';
-import { assert, type ByteSource, type SliceScheduler, type Steps, utf8ToBytes } from '@quorate/base';
+import { assert, type ByteSource, type SliceScheduler, type Steps } from '@quorate/base';
+import { CountedText, JoinedText, type JsonText } from './json-text.ts';
 import { SourceWindow } from './source-window.ts';
 
 /** Messages up to this size are converted in one piece. */
@@ -21,6 +22,8 @@ const partBytes = 24 * 1024;
 const pieceCharacters = 32 * 1024;
 /** A tag with a length or a number has at most this size. */
 const fieldHeadBytesMax = 20;
+/** A varint of this size is a safe integer. */
+const safeVarintBytesMax = 7;
 
 /** Receives a piece of some ten KiB. The conversion waits for the promise that it returns. */
 export type PieceSink = (piece: Uint8Array, isLast: boolean) => Promise<void> | undefined;
@@ -47,12 +50,12 @@ export function writeJson(
   slices: SliceScheduler,
   output: JsonOutput,
 ): Promise<void> {
-  const writer = new JsonWriter(source, output);
-  return writer.convert(type, slices, (text, isLast) => output.write(utf8ToBytes(text), isLast));
+  const text = new JoinedText();
+  return new JsonWriter(source, output, text).convert(type, slices, (isLast) => output.write(text.take(), isLast));
 }
 
 /**
- * Returns the size of the text that {@link writeJson} writes. It adds the lengths of the parts, and never joins them.
+ * Returns the size of the text that {@link writeJson} writes.
  * @param checkOpen throws to end the work
  */
 export async function measureJson(
@@ -62,17 +65,17 @@ export async function measureJson(
   form: JsonForm,
   checkOpen: () => void,
 ): Promise<number> {
-  const writer = new JsonWriter(source, form);
-  let characters = 0;
-  await writer.convert(type, slices, (text) => {
+  const text = new CountedText();
+  let bytes = 0;
+  await new JsonWriter(source, form, text).convert(type, slices, () => {
     checkOpen();
-    characters += text.length;
+    bytes += text.take();
     return undefined;
   });
-  return characters + writer.extraBytes;
+  return bytes;
 }
 
-/** A long message whose fields are being written. */
+/** A message whose fields are being written. */
 interface OpenMessage {
   readonly type: AnyMessageCodec;
   readonly end: number;
@@ -82,105 +85,127 @@ interface OpenMessage {
 
 const listEndOf = (field: Field | undefined): string => (field?.label === 'repeated' ? ']' : '');
 
+/** Converts the frequent kinds of field without decoding their message, and leaves the other kinds to `toJson`. */
 class JsonWriter {
-  /** The number of bytes by which the UTF-8 of all text so far exceeds its length. */
-  extraBytes = 0;
-  private text = '';
+  private readonly text: JsonText;
   private readonly input: SourceWindow;
   private readonly length: number;
   private readonly form: JsonForm;
   private readonly open: OpenMessage[] = [];
+  /** The rest of the field of bytes that is being written. */
+  private restBytes = 0;
 
-  constructor(source: ByteSource, form: JsonForm) {
+  constructor(source: ByteSource, form: JsonForm, text: JsonText) {
     this.input = new SourceWindow(source, partBytes + fieldHeadBytesMax);
     this.form = form;
+    this.text = text;
     this.length = source.length;
   }
 
+  /** @param takePiece removes the text that was written so far */
   async convert(
     type: AnyMessageCodec,
     slices: SliceScheduler,
-    write: (text: string, isLast: boolean) => Promise<void> | undefined,
+    takePiece: (isLast: boolean) => Promise<void> | undefined,
   ): Promise<void> {
-    const [before, after] = this.form.around ?? ['', ''];
-    this.text = before;
-    const steps = this.message(type, this.length);
+    const steps = this.message(type);
     for (let isDone = false; !isDone;) {
       await slices.run((slice) => {
         let drained: Promise<void> | undefined;
         do {
           isDone = steps.next().done === true;
-          if (!isDone && this.text.length < pieceCharacters) continue;
-          drained = write(isDone ? this.text + after : this.text, isDone);
-          this.text = '';
+          if (isDone || this.text.length >= pieceCharacters) drained = takePiece(isDone);
         } while (!isDone && drained === undefined && !slice.isOver());
         return drained;
       });
     }
   }
 
-  private *message(type: AnyMessageCodec, length: number): Steps<void> {
-    const { input, open } = this;
-    this.begin(type, length);
-    for (let message = open.at(-1); message !== undefined; message = open.at(-1)) {
-      if (input.position < message.end) yield* this.field(message);
-      else this.text += `${listEndOf(open.pop()?.field)}}`;
-      if (this.text.length >= pieceCharacters) yield;
+  private *message(type: AnyMessageCodec): Steps<void> {
+    const [before, after] = this.form.around ?? ['', ''];
+    this.text.addAscii(before);
+    this.begin(type, this.length);
+    while (this.open.length > 0) {
+      const neededBytes = this.writeBuffered();
+      if (neededBytes > 0) yield* this.input.fill(neededBytes);
+      else if (this.open.length > 0) yield;
     }
+    this.text.addAscii(after);
+  }
+
+  /** Writes until a piece is full. @returns the number of bytes that the window needs first, or 0 */
+  private writeBuffered(): number {
+    const { input, open, text } = this;
+    for (let message = open.at(-1); message !== undefined && text.length < pieceCharacters; message = open.at(-1)) {
+      let neededBytes = 0;
+      if (this.restBytes > 0) neededBytes = this.bytesPart();
+      else if (input.position < message.end) neededBytes = this.field(message);
+      else text.addAscii(`${listEndOf(open.pop()?.field)}}`);
+      if (neededBytes > 0) return neededBytes;
+    }
+    return 0;
   }
 
   private begin(type: AnyMessageCodec, length: number): void {
     this.open.push({ type, end: this.input.position + length, field: undefined });
-    this.text += '{';
+    this.text.addAscii('{');
   }
 
-  private *field(message: OpenMessage): Steps<void> {
-    const { input } = this;
-    const restBytes = message.end - input.position;
-    if (!input.has(Math.min(fieldHeadBytesMax, restBytes))) yield* input.fill(Math.min(fieldHeadBytesMax, restBytes));
+  /** Writes the next field or its beginning. It returns as {@link writeBuffered}. */
+  private field(message: OpenMessage): number {
+    const { input, text } = this;
+    const { bytes, start } = input;
     // Only the head is read. The end of the message limits the length in it.
-    const [{ bytes, start }, end] = [input, input.start + restBytes];
+    const end = start + message.end - input.position;
+    const headBytes = Math.min(fieldHeadBytesMax, end - start);
+    if (!input.has(headBytes)) return headBytes;
     const tag = readTag(bytes, start, end);
-    const hasLength = (tag & 7) === WireType.bytes;
     const afterTag = cursor.position;
-    const fieldBytes = skipField(bytes, afterTag, hasLength ? end : Math.min(end, input.end), tag) - start;
+    const hasLength = (tag & 7) === WireType.bytes;
+    const fieldEnd = skipField(bytes, afterTag, hasLength ? end : Math.min(end, input.end), tag);
     const field = message.type.fields.find(({ number }) => number === tag >>> 3);
-    if (!hasLength || (field?.kind !== 'message' && (field?.kind !== 'bytes' || fieldBytes <= partBytes))) {
-      if (!input.has(fieldBytes)) yield* input.fill(fieldBytes);
-      this.scalar(message, field, input.take(fieldBytes));
-      return;
+    const length = hasLength ? readLength(bytes, afterTag, end) : 0;
+    if (hasLength && field !== undefined && (field.message !== undefined || (field.kind === 'bytes' && length > 0))) {
+      input.start = fieldEnd - length;
+      this.name(message, field);
+      if (field.message !== undefined) this.begin(field.message(), length);
+      else {
+        text.addAscii('"');
+        this.restBytes = length;
+      }
+      return 0;
     }
-    readLength(bytes, afterTag, end);
-    input.start = cursor.position;
-    const length = start + fieldBytes - input.start;
-    const type = field.message?.();
-    this.name(message, field);
-    if (type === undefined) yield* this.longBytes(length);
-    else if (length > partBytes) this.begin(type, length);
+    if (!input.has(fieldEnd - start)) return fieldEnd - start;
+    const isInteger = (field?.kind === 'int64' || field?.kind === 'uint64') && (tag & 7) === WireType.varint;
+    const integer = isInteger && fieldEnd - afterTag <= safeVarintBytesMax ? readUint(bytes, afterTag, end) : 0;
+    input.start = fieldEnd;
+    if (field === undefined) return 0;
+    if (integer === 0) this.otherField(message, field, bytes.subarray(start, fieldEnd));
     else {
-      if (!input.has(length)) yield* input.fill(length);
-      this.text += this.textOf(field, toJson(type, type.decode(input.take(length))));
+      this.name(message, field);
+      text.addAscii(`"${integer}"`);
     }
+    return 0;
+  }
+
+  private bytesPart(): number {
+    const count = Math.min(this.restBytes, partBytes);
+    if (!this.input.has(count)) return count;
+    this.text.addBase64(this.input.bytes, this.input.start, this.input.start + count);
+    this.input.start += count;
+    this.restBytes -= count;
+    if (this.restBytes === 0) this.text.addAscii('"');
+    return 0;
   }
 
   /** Writes a field as the JSON of a message with only this field has it. */
-  private scalar(message: OpenMessage, field: Field | undefined, encoded: Uint8Array): void {
-    const json = toJson(message.type, message.type.decode(encoded)) as Record<string, unknown>;
-    if (field === undefined) return;
-    for (const value of [json[field.name] ?? []].flat()) {
+  private otherField(message: OpenMessage, field: Field, encoded: Uint8Array): void {
+    const json = toJson(message.type, message.type.decode(encoded))[field.name] ?? [];
+    for (const value of Array.isArray(json) ? json : [json]) {
+      const plain = JSON.stringify(value);
       this.name(message, field);
-      this.text += this.textOf(field, value);
+      this.text.add(this.form.escapeText?.(plain) ?? plain);
     }
-  }
-
-  private *longBytes(length: number): Steps<void> {
-    this.text += '"';
-    for (let rest = length; rest > 0; rest -= partBytes) {
-      const count = Math.min(rest, partBytes);
-      yield* this.input.fill(count);
-      this.text += encodeBase64(this.input.take(count));
-    }
-    this.text += '"';
   }
 
   /** Writes what precedes a value of the field. */
@@ -189,26 +214,7 @@ class JsonWriter {
     const isList = field.label === 'repeated';
     assert(last === undefined || field.number > last.number || (isList && field === last), 'the fields are in order');
     message.field = field;
-    if (isList && field === last) this.text += ',';
-    else this.text += `${listEndOf(last)}${last === undefined ? '' : ','}"${field.name}":${isList ? '[' : ''}`;
-  }
-
-  /** Returns what `JSON.stringify` does, which would spend most of its time on searching base64 for escapes. */
-  private textOf(field: Field, value: unknown): string {
-    if (Array.isArray(value)) return `[${value.map((item) => this.textOf(field, item)).join()}]`;
-    const { kind, label } = field;
-    if (label !== 'map' && (kind === 'bytes' || kind === 'int64' || kind === 'uint64')) return `"${value}"`;
-    if (label !== 'map' && field.message !== undefined) {
-      let text = '';
-      for (const inner of field.message().fields) {
-        const item = (value as Record<string, unknown>)[inner.name];
-        if (item !== undefined) text += `${text === '' ? '' : ','}"${inner.name}":${this.textOf(inner, item)}`;
-      }
-      return `{${text}}`;
-    }
-    const plain = JSON.stringify(value);
-    const text = this.form.escapeText?.(plain) ?? plain;
-    if (kind === 'string' || label === 'map') this.extraBytes += utf8ToBytes(text).length - text.length;
-    return text;
+    if (isList && field === last) this.text.addAscii(',');
+    else this.text.addAscii(`${listEndOf(last)}${last === undefined ? '' : ','}"${field.name}":${isList ? '[' : ''}`);
   }
 }

@@ -37,10 +37,4 @@ export class SourceWindow {
       this.readBytes += chunk.length;
     }
   }
-
-  /** Lends buffered bytes. */
-  take(count: number): Uint8Array {
-    this.start += count;
-    return this.bytes.subarray(this.start - count, this.start);
-  }
 }
