@@ -25,6 +25,7 @@ test('each rule of the configuration accepts its last valid value, and rejects t
     [`${tracing}=0`, `${tracing}=-1`, /must be positive/],
     ['--autopilot --join=http://h:1', '--join=http://h:1', /^--join needs --autopilot$/],
     ['--remove-dead-voters-after=0', '--remove-dead-voters-after=1h', /^--remove-dead-voters-after needs --autopilot$/],
+    ['--autopilot --remove-dead-voters-after=1d', '--autopilot --remove-dead-voters-after=4sec', /5 election timeouts/],
     ['--autopilot --remove-dead-voters-after=5s', '--autopilot --remove-dead-voters-after=4s', /5 election timeouts/],
     [
       '--autopilot --remove-dead-voters-after=1h',

@@ -1,8 +1,10 @@
 import {
+  formatDuration,
   goBooleans,
   type IntegerKind,
   listed,
   parseDurationMs,
+  parseLongDurationMs,
   parseMemberUrls,
   readGoInteger,
 } from '@quorate/text-formats';
@@ -36,8 +38,12 @@ export function checkEtcdValue(flag: Flag, value: string): CheckedValue {
     case 'uint':
     case 'uint32':
       return checkInteger(flag.kind, value);
-    case 'duration':
-      return parseDurationMs(value) === undefined ? { reason: 'parse error' } : { value };
+    case 'duration': {
+      if (parseDurationMs(value) !== undefined) return { value };
+      // etcd's flags keep the durations of Go, which have no days.
+      const longMs = flag.isQuorateOnly ? parseLongDurationMs(value) : undefined;
+      return typeof longMs === 'number' ? { value: formatDuration(longMs) } : { reason: 'parse error' };
+    }
     case 'enum':
       if (flag.name === 'v2-deprecation') return checkEach(flag, value);
       if (!checkedEnums.has(flag.name) || flag.values?.includes(value)) return { value };
