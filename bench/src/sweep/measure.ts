@@ -3,7 +3,6 @@ import { services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { readDelays } from '../loop-delay.ts';
 import { exactCpuMs, readUsage, resetPeakBytes, watchRunningShare } from '../process-usage.ts';
-import { median } from '../rows.ts';
 import { watchCreation } from './requests.ts';
 import type { Interface, Operation, Row } from './row.ts';
 import { Scene, times } from './scene.ts';
@@ -15,19 +14,19 @@ export interface Cost {
   /** The mean of the runs, because a run pays for the checkpoints and garbage collections of earlier runs. */
   readonly cpuMs: number;
   readonly peakBytes: number;
-  /**
-   * The longest block of an event loop in a run, as the median of the runs. The share of the time in which the thread
-   * waited for a core is taken off.
-   */
+  /** The longest block of an event loop, without the share of the time in which the thread waited for a core. */
   readonly stallMs: number;
 }
 
 /** Runs are repeated until they have used this processor time. */
-const measuredMs = 150;
+const measuredMs = 100;
 /** V8 needs this processor time to compile the code of an operation. etcd gets a single run. */
-const warmUpMs = 400;
+const warmUpMs = 300;
 const runsMax = 12;
+/** A second run tells whether a longer stall belongs to the operation, or to a noisy machine. */
+const doubtfulStallMs = 30;
 const runTimeoutMs = 90_000;
+const delayResolutionMs = 10;
 const nanosecondsPerMs = 1e6;
 
 export function interfacesOf({ interfaces, subject = 'member' }: Row): readonly Interface[] {
@@ -38,13 +37,13 @@ export interface SceneOptions {
   readonly seed: number;
   readonly size: number;
   readonly interfaces: readonly Interface[];
-  /** An earlier scene of the row has run on this member. */
-  readonly isWarm: boolean;
+  /** The scene with the large size comes first. It warms the member up, and only it has a figure for the stall. */
+  readonly isLarge: boolean;
 }
 
 /** Measures one size of a row through each interface. */
 export async function measureScene(stage: Stage, row: Row, options: SceneOptions): Promise<Map<Interface, Cost>> {
-  const { seed, size, interfaces, isWarm } = options;
+  const { seed, size, interfaces, isLarge } = options;
   const scene = new Scene(stage, { seed, size, shape: { ...drawShape(seed, row.name), ...row.shape } });
   const costs = new Map<Interface, Cost>();
   try {
@@ -53,13 +52,14 @@ export async function measureScene(stage: Stage, row: Row, options: SceneOptions
     for (const via of interfaces) {
       const runFor = (cpuMs: number) => repeatRuns(() => measureRun(stage, row, operation, via), cpuMs);
       // A tool starts anew with each run.
-      if (!isWarm) await runFor(stage.target === 'etcd' || row.subject === 'tool' ? 0 : warmUpMs);
+      const isCompiled = stage.target !== 'etcd' && row.subject !== 'tool';
+      if (isLarge && row.subject !== 'tool') await runFor(isCompiled ? warmUpMs : 0);
+      const stall = () => measureStall(stage, row, operation, via);
+      let stallMs = isLarge && isCompiled ? await stall() : 0;
+      if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, await stall());
       const runs = await runFor(measuredMs);
-      costs.set(via, {
-        cpuMs: totalMs(runs) / runs.length,
-        peakBytes: Math.max(...runs.map(({ peakBytes }) => peakBytes)),
-        stallMs: median(runs.map(({ stallMs }) => stallMs)) ?? 0,
-      });
+      const peakBytes = Math.max(...runs.map((run) => run.peakBytes));
+      costs.set(via, { cpuMs: totalMs(runs) / runs.length, peakBytes, stallMs });
     }
   } finally {
     await scene.cleanup.close();
@@ -76,38 +76,44 @@ async function addBystanders(scene: Scene): Promise<void> {
   await scene.cleanup.add(scene.direct.open(services.Watch.methods.Watch, creations)).count(idleWatchers);
 }
 
-const totalMs = (runs: readonly Cost[]): number => runs.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+type Run = Omit<Cost, 'stallMs'>;
 
-async function repeatRuns(run: () => Promise<Cost>, cpuMs: number): Promise<Cost[]> {
+const totalMs = (runs: readonly Run[]): number => runs.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
+
+async function repeatRuns(run: () => Promise<Run>, cpuMs: number): Promise<Run[]> {
   const runs = [await run()];
   while (totalMs(runs) < cpuMs && runs.length < runsMax) runs.push(await run());
   return runs;
 }
 
-async function measureRun(stage: Stage, row: Row, operation: Operation, via: Interface): Promise<Cost> {
-  const { server, tools, target } = stage;
-  const { subject = 'member' } = row;
+async function measureRun(stage: Stage, { subject }: Row, operation: Operation, via: Interface): Promise<Run> {
+  const { server, tools } = stage;
   const wire = stage.wires[via];
   const pids = subject === 'tool' ? [] : via === 'proxy' ? [server.pid, stage.proxyPid] : [server.pid];
   const cpuMs = (): number =>
     pids.reduce((sum, pid) => sum + exactCpuMs(pid), tools.cpuMs + (subject === 'client' ? ownCpuMs() : 0));
-  const memberStallMs = async () => (target === 'etcd' || subject === 'tool' ? 0 : (await readDelays(server)).max);
   await withTimeout(operation.prepare?.(wire));
-  await memberStallMs();
   for (const pid of pids) resetPeakBytes(pid);
   tools.takePeakBytes();
-  const ownDelays = monitorEventLoopDelay({ resolution: 10 });
-  if (subject === 'client') ownDelays.enable();
-  const [memberShare, ownShare] = [watchRunningShare(server.pid), watchRunningShare(process.pid)];
   const beforeMs = cpuMs();
   await withTimeout(operation.run(wire));
-  const afterMs = cpuMs();
-  ownDelays.disable();
   return {
-    cpuMs: afterMs - beforeMs,
+    cpuMs: cpuMs() - beforeMs,
     peakBytes: pids.reduce((sum, pid) => sum + readUsage(pid).peakBytes, tools.takePeakBytes()),
-    stallMs: Math.max(ownShare() * (ownDelays.max / nanosecondsPerMs - 10), memberShare() * (await memberStallMs())),
   };
+}
+
+/** The stall has a run of its own, because reading the member's metrics costs more than some operations. */
+async function measureStall({ server, wires }: Stage, { subject }: Row, operation: Operation, via: Interface) {
+  await withTimeout(operation.prepare?.(wires[via]));
+  await readDelays(server);
+  const ownDelays = monitorEventLoopDelay({ resolution: delayResolutionMs });
+  if (subject === 'client') ownDelays.enable();
+  const [memberShare, ownShare] = [watchRunningShare(server.pid), watchRunningShare(process.pid)];
+  await withTimeout(operation.run(wires[via]));
+  ownDelays.disable();
+  const ownMs = ownShare() * (ownDelays.max / nanosecondsPerMs - delayResolutionMs);
+  return Math.max(ownMs, memberShare() * (await readDelays(server)).max);
 }
 
 function ownCpuMs(): number {

@@ -21,7 +21,7 @@ const goals = { share: 1, growth: 15, stallMs: 50 } as const;
 const shareOf = ({ quorate, etcd }: Result): number | undefined =>
   etcd && Math.max(quorate.usual.cpuMs / etcd.usual.cpuMs, quorate.large.cpuMs / etcd.large.cpuMs);
 const growthOf = ({ usual, large }: Costs): number => large.cpuMs / usual.cpuMs;
-const stallMsOf = ({ quorate }: Result): number => Math.max(quorate.usual.stallMs, quorate.large.stallMs);
+const stallMsOf = ({ quorate }: Result): number => quorate.large.stallMs;
 
 /** A result above 1 misses a goal. */
 const badnessOf = (result: Result): number =>

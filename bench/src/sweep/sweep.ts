@@ -22,8 +22,8 @@ export async function sweep(rows: readonly Row[], options: SweepOptions): Promis
     stages.set(target, stage);
     const scene = { seed: options.seed, interfaces: interfacesOf(row).filter(isChosen) };
     try {
-      const large = await measureScene(stage, row, { ...scene, size: row.size * largeFactor, isWarm: false });
-      const usual = await measureScene(stage, row, { ...scene, size: row.size, isWarm: true });
+      const large = await measureScene(stage, row, { ...scene, size: row.size * largeFactor, isLarge: true });
+      const usual = await measureScene(stage, row, { ...scene, size: row.size, isLarge: false });
       return new Map([...usual].map(([via, cost]) => [via, { usual: cost, large: large.get(via) as Cost }]));
     } catch (error) {
       console.log(`FAILED: ${row.name}, on ${target}: ${error instanceof Error ? error.message : error}`);
