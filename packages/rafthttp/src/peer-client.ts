@@ -23,7 +23,8 @@ export type PeerLeaseResult<Found> =
 export interface PeerLease {
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
-  readonly keys: readonly Uint8Array[];
+  /** The keys are latin1 strings. */
+  readonly keys: readonly string[];
 }
 
 /** The result of asking the leader to promote a learner. */

@@ -269,7 +269,7 @@ for (const version of ['3.4', '3.7'] as const) {
         await pair.etcd.post('kv/put', { key: btoa('leased'), lease });
         const ttl = await client.leaseTimeToLive(url, BigInt(lease), true, 5000);
         assert.ok(ttl.kind === 'found');
-        assert.deepEqual([ttl.lease.grantedTtlSeconds, ttl.lease.keys.map(utf8FromBytes)], [60, ['leased']]);
+        assert.deepEqual([ttl.lease.grantedTtlSeconds, ttl.lease.keys], [60, ['leased']]);
         assert.deepEqual(await client.renewLease(url, 5n, 5000), { kind: 'not-found' });
         assert.deepEqual(await client.promote(url, id, '', 5000), { kind: 'not-learner' });
       });

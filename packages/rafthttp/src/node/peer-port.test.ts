@@ -463,7 +463,7 @@ describe('the other requests between members', () => {
     const requests: unknown[] = [];
     source.timeToLive = async (id, wantsKeys) => {
       requests.push([id, wantsKeys]);
-      return { ttlSeconds: 5, grantedTtlSeconds: 60, keys: [utf8ToBytes('k')] };
+      return { ttlSeconds: 5, grantedTtlSeconds: 60, keys: ['k'] };
     };
     const response = await sendRequest(post(Buffer.from('0a0308b424', 'hex')));
     assert.equal(response.status, 200);

@@ -1,5 +1,5 @@
-import { cursor, DecodeError, etcdserverpb, leasepb, readBytes, writeDelimited } from '@quorate/api';
-import { allocateUnsafe } from '@quorate/base';
+import { allocate, cursor, DecodeError, etcdserverpb, leasepb, readBytes, writeDelimited } from '@quorate/api';
+import { allocateUnsafe, latin1FromBytes, writeLatin1 } from '@quorate/base';
 import type { PeerLease } from '../peer-client.ts';
 import { badResponse } from './documents.ts';
 
@@ -95,6 +95,12 @@ export function decodeTimeToLiveRequest(
   return request && { id: request.id, wantsKeys: request.keys };
 }
 
+function sharedBytesOf(key: string): Uint8Array {
+  const bytes = allocate(key.length);
+  writeLatin1(key, bytes, 0);
+  return bytes;
+}
+
 /** The inner message must be present, since etcd crashes without it. Its header is present and empty. */
 export function encodeTimeToLiveResponse(id: bigint, lease: PeerLease): Uint8Array {
   const response = etcdserverpb.LeaseTimeToLiveResponse.create({
@@ -102,7 +108,7 @@ export function encodeTimeToLiveResponse(id: bigint, lease: PeerLease): Uint8Arr
     id,
     ttl: lease.ttlSeconds,
     grantedTtl: lease.grantedTtlSeconds,
-    keys: [...lease.keys],
+    keys: lease.keys.map(sharedBytesOf),
   });
   const { LeaseInternalResponse } = leasepb;
   return LeaseInternalResponse.encode(LeaseInternalResponse.create({ leaseTimeToLiveResponse: response }));
@@ -113,5 +119,9 @@ export function decodeTimeToLiveResponse(body: Uint8Array, id: bigint): PeerLeas
   const response = decoded(() => leasepb.LeaseInternalResponse.decode(body))?.leaseTimeToLiveResponse;
   if (response === undefined) throw badResponse('no time to live');
   if (response.id !== id) throw badResponse('the response is for another lease');
-  return { ttlSeconds: response.ttl, grantedTtlSeconds: response.grantedTtl, keys: response.keys };
+  return {
+    ttlSeconds: response.ttl,
+    grantedTtlSeconds: response.grantedTtl,
+    keys: response.keys.map((key) => latin1FromBytes(key)),
+  };
 }

@@ -97,7 +97,7 @@ describe('messages about leases', () => {
       id: 0xffff_ffff_ffffn,
       wantsKeys: true,
     });
-    const lease = { ttlSeconds: 3, grantedTtlSeconds: 60, keys: [bytes('k')] };
+    const lease = { ttlSeconds: 3, grantedTtlSeconds: 60, keys: ['k\xff'] };
     assert.equal(hexFromBytes(encodeTimeToLiveResponse(5n, lease)), '0a0b0a001005180320'.concat('3c2a016b'));
     assert.deepEqual(decodeTimeToLiveResponse(encodeTimeToLiveResponse(5n, lease), 5n).ttlSeconds, 3);
     assert.throws(() => decodeTimeToLiveResponse(new Uint8Array(0), 5n), { code: 'peer/bad-answer' });

@@ -58,7 +58,7 @@ test('authentication is switched on by the evidence, and root can then log in', 
   const outcomeOf = (isEnabled: boolean, roles: string[] | undefined, mayBeOn: boolean, wasEnabled: boolean) => {
     const deps = newDeps();
     const backend = createMemoryBackend(deps);
-    const open = () => new AuthStore({ backend, leases: { keysOf: () => [] } }).records;
+    const open = () => new AuthStore({ backend, leases: { attachedTo: () => undefined } }).records;
     const [before, name] = [open(), latin1ToBytes('root')];
     before.setEnabled(isEnabled);
     if (roles) before.putUserWithNewPassword('root', authpb.User.create({ name, roles, password: name }));

@@ -26,7 +26,7 @@ export function secureAuth(
   backend: Backend,
   evidence: AuthEvidence,
 ): SecuredAuth {
-  const { records } = new AuthStore({ backend, leases: { keysOf: () => [] } });
+  const { records } = new AuthStore({ backend, leases: { attachedTo: () => undefined } });
   const hasRoot = records.user(rootName)?.roles.includes(rootName) === true;
   const isSwitchedOn = !records.isEnabled && (evidence.mayBeOn || (evidence.wasEnabled && hasRoot));
   if (isSwitchedOn) records.setEnabled(true);

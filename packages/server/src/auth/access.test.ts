@@ -17,7 +17,11 @@ const outcome: ProposalOutcome = { applied() {}, failed() {} };
 /** Creates the access checks of a member with the users root and alice. */
 function setUp({ clientCertAuth = false } = {}) {
   const tokens = new SimpleTokens({ clock, random: new SeededRandom(1) }, 60_000);
-  const auth = new AuthStore({ backend: createMemoryBackend({ clock }), leases: { keysOf: () => [] }, tokens });
+  const auth = new AuthStore({
+    backend: createMemoryBackend({ clock }),
+    leases: { attachedTo: () => undefined },
+    tokens,
+  });
   let appliedIndex = 0;
   let committedIndex = 0;
   const proposed: { bytes: string; identity: Identity | undefined }[] = [];

@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { type Clock, latin1ToBytes, withTimeout } from '@quorate/base';
+import { type Clock, withTimeout } from '@quorate/base';
 import type { PeerClient, PeerLease, PeerLeaseResult } from '@quorate/rafthttp';
 import { type LeaderConfirmation, leaderLeaseShare, readBarrier } from '@quorate/replica/core';
 import { type Cluster, type LeaseExpiry, type Lessor, renewError } from '@quorate/state-machine';
@@ -143,7 +143,7 @@ export class LeaderLeases {
     if (lease === undefined) return notFound;
     const ttlSeconds = expiry.remainingSeconds(lease);
     if (ttlSeconds === undefined) return leaderChanged;
-    const keys = wantsKeys ? lessor.keysOf(id).map(latin1ToBytes) : [];
+    const keys = wantsKeys ? lessor.keysOf(id) : [];
     return { kind: 'found', lease: { ttlSeconds, grantedTtlSeconds: lease.ttlSeconds, keys } };
   }
 

@@ -1,5 +1,5 @@
-import { canonicalEncoding, etcdserverpb, services } from '@quorate/api';
-import { nextUint64, type Random, type Steps } from '@quorate/base';
+import { allocate, canonicalEncoding, delimitedLength, etcdserverpb, services, writeVarint } from '@quorate/api';
+import { nextUint64, type Random, type Steps, writeLatin1 } from '@quorate/base';
 import { type ApplyResult, type Identity, type LeaseExpiry, type Lessor, leaseCost } from '@quorate/state-machine';
 import { type GrpcServer, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
 import type { PermissionCheck } from '../auth/access.ts';
@@ -22,7 +22,11 @@ export interface LeaseSource {
 }
 
 const methods = services.Lease.methods;
+const { LeaseTimeToLiveResponse } = etcdserverpb;
 const leasesPerStep = 4096;
+const keysPerStep = 2048;
+/** The tag of the field `keys` of a LeaseTimeToLiveResponse. */
+const keysTag = (5 << 3) | 2;
 /** The memory for one lease in a list: its place in the array of ids, and its encoding. */
 const listedLeaseBytes = 20;
 
@@ -129,12 +133,34 @@ function replyTimeToLive(
         failCall(call, result.symbol);
         return;
       }
-      const response = etcdserverpb.LeaseTimeToLiveResponse.create({ header: makeHeader(member), id, ttl: -1 });
-      if (result.kind === 'found') {
-        response.ttl = result.lease.ttlSeconds;
-        response.grantedTtl = result.lease.grantedTtlSeconds;
-        response.keys = [...result.lease.keys];
+      const lease = result.kind === 'found' ? result.lease : undefined;
+      const fields = {
+        header: makeHeader(member),
+        id,
+        ttl: lease?.ttlSeconds ?? -1,
+        grantedTtl: lease?.grantedTtlSeconds,
+      };
+      if (lease === undefined || lease.keys.length === 0) replyMessage(call, LeaseTimeToLiveResponse, fields);
+      else {
+        const head = LeaseTimeToLiveResponse.encode(LeaseTimeToLiveResponse.create(fields));
+        metered(call, () => member.slices.finishSteps(replyKeys(call, head, lease.keys))).catch(failUnexpectedly(call));
       }
-      replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
     }, failUnexpectedly(call));
+}
+
+/** Appends the latin1 keys to a LeaseTimeToLiveResponse. An array for each key would take several times as long. */
+function* replyKeys(call: UnaryCall, head: Uint8Array, keys: readonly string[]): Steps<void> {
+  const chunks = [head];
+  for (let start = 0; start < keys.length; start += keysPerStep) {
+    if (start > 0) yield;
+    const some = keys.slice(start, start + keysPerStep);
+    const chunk = allocate(some.reduce((sum, key) => sum + 1 + delimitedLength(key.length), 0));
+    let position = 0;
+    for (const key of some) {
+      chunk[position] = keysTag;
+      position = writeLatin1(key, chunk, writeVarint(key.length, chunk, position + 1));
+    }
+    chunks.push(chunk);
+  }
+  replyChunks(call, chunks);
 }

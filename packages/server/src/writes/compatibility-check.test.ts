@@ -36,7 +36,7 @@ function codecOf(name: Name) {
 function setUp(release: string, { hasAuth = false, alarm = 0 } = {}) {
   const clock = new ManualClock();
   const backend = createMemoryBackend({ clock });
-  const auth = new AuthStore({ backend, leases: { keysOf: () => [] } });
+  const auth = new AuthStore({ backend, leases: { attachedTo: () => undefined } });
   const alarms = new AlarmStore(backend);
   const state = { version: release.replace(/\d+$/, '0') as string | undefined, index: 0, polls: 0 };
   const apply = ([name, fields]: Request) =>

@@ -16,7 +16,7 @@ const addUser = (fields: Partial<etcdserverpb.AuthUserAddRequest>) =>
 
 function storeAfter(lines: readonly string[], deps: Partial<AuthStoreDeps> = {}): AuthStore {
   const backend = createMemoryBackend({ clock: new ManualClock() });
-  const store = new AuthStore({ backend, leases: { keysOf: () => [] }, ...deps });
+  const store = new AuthStore({ backend, leases: { attachedTo: () => undefined }, ...deps });
   for (const line of lines) assert.deepEqual(store.apply(parseRequest(line), anonymous, 1), { kind: 'auth-done' });
   return store;
 }

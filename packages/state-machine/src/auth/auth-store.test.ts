@@ -9,7 +9,7 @@ import { AuthStore } from './auth-store.ts';
 import { AuthMachine } from './testing/auth-machine.ts';
 
 const clock = new NodeClock();
-const noLeases = { keysOf: () => [] };
+const noLeases = { attachedTo: () => undefined };
 
 async function open(): Promise<AuthMachine> {
   return new AuthMachine(await TestMachine.open(clock));

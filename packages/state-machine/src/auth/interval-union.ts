@@ -1,5 +1,5 @@
 import type { KeyRange } from '@quorate/api';
-import { compareBytes } from '@quorate/base';
+import { compareBytes, latin1FromBytes, lowerBound } from '@quorate/base';
 import { GrantTree } from './grant-tree.ts';
 import type { Interval } from './interval.ts';
 
@@ -22,6 +22,8 @@ export class IntervalUnion {
   private readonly ordersByEnd: boolean;
   /** The first check of an inverted interval creates the tree. */
   private tree: GrantTree | undefined = undefined;
+  /** The starts and the ends of the intervals alternate, as latin1 strings. The first call of {@link has} sets them. */
+  private bounds: readonly string[] | undefined = undefined;
 
   /** @param ordersByEnd see {@link GrantTree} */
   constructor(ranges: readonly KeyRange[], ordersByEnd = true) {
@@ -50,6 +52,15 @@ export class IntervalUnion {
     if (around === undefined) return false;
     if (rangeEnd.length === 0 || around.end === undefined) return true;
     return !isOpen(rangeEnd) && compareBytes(rangeEnd, around.end) <= 0;
+  }
+
+  /** Does the same for one latin1 key. */
+  has(key: string): boolean {
+    this.bounds ??= this.intervals.flatMap(({ start, end }) =>
+      (end === undefined ? [start] : [start, end]).map((bound) => latin1FromBytes(bound)),
+    );
+    const below = lowerBound(this.bounds, key);
+    return (this.bounds[below] === key ? below + 1 : below) % 2 === 1;
   }
 
   private intervalContaining(key: Uint8Array): Interval | undefined {

@@ -4,7 +4,9 @@ import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { emptyBytes, latin1ToBytes, nextBelow, type Random, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from '../apply/testing/test-machine.ts';
+import { AttachedKeys } from '../lease/attached-keys.ts';
 import { anonymous } from './identity.ts';
+import { IntervalUnion } from './interval-union.ts';
 import { Permissions } from './permissions.ts';
 import { AuthMachine, permissionTypes } from './testing/auth-machine.ts';
 import { type NaiveGrant, NaivePermissions } from './testing/naive-permissions.ts';
@@ -142,30 +144,28 @@ test('root may write all keys, a user the keys of its grants, and an unknown use
 
 test('a list of leases needs read permission for the keys of each lease', async () => {
   const { auth, identity } = (await withAlice('read 1', 'write 2')).machine;
-  const permissions = new Permissions(auth.records, { keysOf: (id) => [`${id}`] });
+  const permissions = new Permissions(auth.records, { attachedTo: (id) => new AttachedKeys([`${id}`]) });
   assert.equal(permissions.checkKeysOfLeases(identity, [1n]), undefined);
   assert.equal(permissions.checkKeysOfLeases(identity, [1n, 2n]), denied);
 });
 
-test('the check of a transaction reads the keys of each lease only once', async () => {
+test('many puts of a user on a lease check each key of the lease once', async (t) => {
   const { auth, identity } = (await withAlice('write a z')).machine;
-  const read: bigint[] = [];
-  const keysOf = (id: bigint) => {
-    read.push(id);
-    return ['k'];
-  };
-  const success = [1n, 0n, 2n, 1n, 2n].map((lease, i) => putOp(`a${i}`, 'v', { lease }));
-  const error = new Permissions(auth.records, { keysOf }).checkTxn(
-    identity,
-    etcdserverpb.TxnRequest.create({ success }),
-  );
-  assert.deepEqual([error, read], [undefined, [1n, 2n]]);
+  const keys = new AttachedKeys(Array.from({ length: 100 }, (_, i) => `k${i}`));
+  const permissions = new Permissions(auth.records, { attachedTo: () => keys });
+  const checks = t.mock.method(IntervalUnion.prototype, 'has');
+  const success = Array.from({ length: 10 }, (_, i) => putOp(`a${i}`, 'v', { lease: 1n }));
+  for (let i = 0; i < 10; i++)
+    assert.equal(permissions.checkTxn(identity, etcdserverpb.TxnRequest.create({ success })), undefined);
+  assert.equal(checks.mock.callCount(), keys.size);
+  keys.add('z');
+  assert.equal(permissions.checkLeaseKeys(identity, 1n, 'write'), denied);
 });
 
 test('a token counts as old only before the current auth revision, and only while auth is enabled', async () => {
   const auth = await withAlice();
   const { records, revision } = auth.machine.auth;
-  const permissions = new Permissions(records, { keysOf: () => ['k'] });
+  const permissions = new Permissions(records, { attachedTo: () => new AttachedKeys(['k']) });
   const isOld = (authRevision: number) => permissions.revokesWithOldToken({ username: 'root', authRevision }, 1n);
   assert.deepEqual([isOld(revision - 1), isOld(revision)], [true, false]);
   auth.as('root').setUp('disable');

@@ -1,5 +1,6 @@
 import { authpb, type ErrorSymbol, type etcdserverpb, followsDifference } from '@quorate/api';
-import { emptyBytes, latin1ToBytes } from '@quorate/base';
+import { emptyBytes } from '@quorate/base';
+import type { AttachedKeys } from '../lease/attached-keys.ts';
 import { withNestedTxns } from '../mvcc/nested-txns.ts';
 import type { AuthRecords } from './auth-records.ts';
 import { type Identity, rootName } from './identity.ts';
@@ -10,7 +11,7 @@ const { PermissionType } = authpb;
 
 /** Returns the keys that are attached to a lease. */
 export interface LeaseKeys {
-  keysOf(id: bigint): readonly string[];
+  attachedTo(id: bigint): AttachedKeys | undefined;
 }
 
 /** Lists the fields of a put that its permission check needs. */
@@ -83,51 +84,41 @@ export class Permissions {
 
   /** Checks all compares and both branches, including nested transactions, no matter which branch will be executed. */
   checkTxn(identity: Identity, request: etcdserverpb.TxnRequest): ErrorSymbol | undefined {
-    // A lease may have many keys, and many puts may have the same lease.
-    const checkedLeases = new Set<bigint>();
     for (const { compare, success, failure } of withNestedTxns(request)) {
       for (const { key, rangeEnd } of compare) {
         const error = this.checkRange(identity, key, rangeEnd);
         if (error !== undefined) return error;
       }
       for (const operation of [...success, ...failure]) {
-        const error = this.checkOperation(identity, operation, checkedLeases);
+        const error = this.checkOperation(identity, operation);
         if (error !== undefined) return error;
       }
     }
     return undefined;
   }
 
-  private checkOperation(
-    identity: Identity,
-    operation: etcdserverpb.RequestOp,
-    checkedLeases: Set<bigint>,
-  ): ErrorSymbol | undefined {
+  private checkOperation(identity: Identity, operation: etcdserverpb.RequestOp): ErrorSymbol | undefined {
     const { requestRange, requestPut, requestDeleteRange } = operation;
     if (requestRange !== undefined) return this.checkRange(identity, requestRange.key, requestRange.rangeEnd);
     if (requestDeleteRange !== undefined) return this.checkDeleteRange(identity, requestDeleteRange);
-    if (requestPut === undefined) return undefined;
-    if (checkedLeases.has(requestPut.lease)) return this.checkPut(identity, { ...requestPut, lease: 0n });
-    if (requestPut.lease !== 0n) checkedLeases.add(requestPut.lease);
-    return this.checkPut(identity, requestPut);
+    return requestPut && this.checkPut(identity, requestPut);
   }
 
   /** Checks the permission for all keys of a lease. Administrators have it with any auth revision. */
   checkLeaseKeys(identity: Identity, lease: bigint, access: Access): ErrorSymbol | undefined {
     if (lease === 0n || this.checkAdmin(identity) === undefined) return undefined;
-    const keys = this.leases.keysOf(lease);
-    // Usually one permission covers all keys.
-    if (keys.length > 1 && this.check(identity, access, ...spanOf(keys)) === undefined) return undefined;
-    for (const key of keys) {
-      const error = this.check(identity, access, latin1ToBytes(key), emptyBytes);
-      if (error !== undefined) return error;
-    }
-    return undefined;
+    const keys = this.leases.attachedTo(lease);
+    if (keys === undefined || keys.size === 0) return undefined;
+    const permitted = this.permittedKeys(identity, access);
+    if (typeof permitted !== 'object') return permitted;
+    return keys.isWithin(permitted) ? undefined : 'ErrGRPCPermissionDenied';
   }
 
   /** Returns whether a revocation of the lease would delete keys, with a token from before the last change of users. */
   revokesWithOldToken({ authRevision }: Identity, lease: bigint): boolean {
-    return this.records.isEnabled && authRevision < this.records.revision && this.leases.keysOf(lease).length > 0;
+    return (
+      this.records.isEnabled && authRevision < this.records.revision && (this.leases.attachedTo(lease)?.size ?? 0) > 0
+    );
   }
 
   /** Checks the permission to read all keys of the leases. */
@@ -178,13 +169,20 @@ export class Permissions {
   }
 
   private check(identity: Identity, access: Access, key: Uint8Array, rangeEnd: Uint8Array): ErrorSymbol | undefined {
+    const permitted = this.permittedKeys(identity, access);
+    if (typeof permitted !== 'object') return permitted;
+    return permitted.covers(key, rangeEnd) ? undefined : 'ErrGRPCPermissionDenied';
+  }
+
+  /** Returns an error if the user may access nothing, and undefined if the user may access everything. */
+  private permittedKeys(identity: Identity, access: Access): IntervalUnion | ErrorSymbol | undefined {
     const { username, authRevision } = identity;
     if (authRevision === 0) return 'ErrGRPCUserEmpty';
     if (authRevision < this.records.revision) return 'ErrGRPCAuthOldRevision';
     const user = this.records.user(username);
     if (user === undefined) return 'ErrGRPCPermissionDenied';
     if (user.roles.includes(rootName)) return undefined;
-    return this.permissionsOf(username, user)[access].covers(key, rangeEnd) ? undefined : 'ErrGRPCPermissionDenied';
+    return this.permissionsOf(username, user)[access];
   }
 
   private permissionsOf(username: string, user: authpb.User): UserPermissions {
@@ -205,13 +203,6 @@ export class Permissions {
     }
     return found;
   }
-}
-
-/** Returns the key and the range end of the smallest range that has all these latin1 keys. */
-function spanOf(keys: readonly string[]): [Uint8Array, Uint8Array] {
-  const first = keys.reduce((a, b) => (a < b ? a : b));
-  const last = keys.reduce((a, b) => (a > b ? a : b));
-  return [latin1ToBytes(first), latin1ToBytes(`${last}\0`)];
 }
 
 function grantsAccess(granted: number, wanted: number): boolean {

@@ -1,3 +1,5 @@
+import type { AttachedKeys } from './attached-keys.ts';
+
 /** Describes a granted lease. Every member has it, but only the primary knows when it expires. */
 export class Lease {
   /** The id is a signed 64-bit integer. */
@@ -8,7 +10,7 @@ export class Lease {
   /** Holds the seconds left at the last checkpoint, or 0 when there is no checkpoint. */
   remainingTtlSeconds: number;
   /** Holds the attached keys. It is undefined until the first key is attached. */
-  keys: Set<string> | undefined = undefined;
+  keys: AttachedKeys | undefined = undefined;
   isRevoked = false;
   /**
    * Holds the expiry on the primary's clock. `LeaseExpiry` sets it, and it does not change while this member is not the

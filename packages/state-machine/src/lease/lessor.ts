@@ -16,6 +16,7 @@ import {
 import { type Backend, BucketId } from '@quorate/storage';
 import type { LeaseAttachments } from '../mvcc/contract.ts';
 import { MergeSort } from '../mvcc/merge-sort.ts';
+import { AttachedKeys } from './attached-keys.ts';
 import { Lease } from './lease.ts';
 
 /** A long revocation can pause after it has collected or sorted this many keys. */
@@ -130,8 +131,11 @@ export class Lessor implements LeaseAttachments {
 
   /** Returns the keys attached to a lease, not sorted. The result is empty when the lease does not exist. */
   keysOf(id: bigint): string[] {
-    const keys = this.leases.get(id)?.keys;
-    return keys === undefined ? [] : [...keys];
+    return this.attachedTo(id)?.toArray() ?? [];
+  }
+
+  attachedTo(id: bigint): AttachedKeys | undefined {
+    return this.leases.get(id)?.keys;
   }
 
   /** Grants a lease. A TTL below the minimum is raised to the minimum. */
@@ -194,7 +198,7 @@ export class Lessor implements LeaseAttachments {
       this.logger.warn('failed to attach a lease', { 'lease-id': leaseIdText(id), error: 'lease not found' });
       return;
     }
-    lease.keys ??= new Set();
+    lease.keys ??= new AttachedKeys();
     lease.keys.add(key);
   }
 
