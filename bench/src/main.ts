@@ -67,7 +67,7 @@ const { values: options } = parseArgs({
   },
 });
 
-const rounds = Number(options.rounds ?? (options.listers ? 1 : 3));
+const rounds = Number(options.rounds ?? (options.listers || options.sweep ? 1 : 3));
 
 /** Returns the cases that `--case` selects. */
 function choose<Named extends { readonly name: string }>(all: readonly Named[]): Named[] {
@@ -88,7 +88,7 @@ async function main(): Promise<void> {
   if (options.sweep) {
     console.log(machine);
     const seed = Number(options.seed);
-    writeReport({ etcd, seed, results: await sweep(choose(allRows), { seed, via: options.via }) });
+    writeReport({ etcd, seed, results: await sweep(choose(allRows), { seed, rounds, hasEtcd: kinds.includes('etcd'), via: options.via }) });
     return;
   }
   if (options.defragment !== undefined) {

@@ -39,18 +39,20 @@ export interface SceneOptions {
   readonly interfaces: readonly Interface[];
   /** The scene with the large size comes first. It warms the member up, and only it has a figure for the stall. */
   readonly isLarge: boolean;
+  /** Multiplies the number of runs. */
+  readonly rounds: number;
 }
 
 /** Measures one size of a row through each interface. */
 export async function measureScene(stage: Stage, row: Row, options: SceneOptions): Promise<Map<Interface, Cost>> {
-  const { seed, size, interfaces, isLarge } = options;
+  const { seed, size, interfaces, isLarge, rounds } = options;
   const scene = new Scene(stage, { seed, size, shape: { ...drawShape(seed, row.name), ...row.shape } });
   const costs = new Map<Interface, Cost>();
   try {
     await addBystanders(scene);
     const operation = await row.setUp(scene);
     for (const via of interfaces) {
-      const runFor = (cpuMs: number) => repeatRuns(() => measureRun(stage, row, operation, via), cpuMs);
+      const runFor = (cpuMs: number) => repeatRuns(() => measureRun(stage, row, operation, via), cpuMs, rounds);
       // A tool starts anew with each run.
       const isCompiled = stage.target !== 'etcd' && row.subject !== 'tool';
       if (isLarge && row.subject !== 'tool') await runFor(isCompiled ? warmUpMs : 0);
@@ -80,9 +82,9 @@ type Run = Omit<Cost, 'stallMs'>;
 
 const totalMs = (runs: readonly Run[]): number => runs.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 
-async function repeatRuns(run: () => Promise<Run>, cpuMs: number): Promise<Run[]> {
+async function repeatRuns(run: () => Promise<Run>, cpuMs: number, rounds: number): Promise<Run[]> {
   const runs = [await run()];
-  while (totalMs(runs) < cpuMs && runs.length < runsMax) runs.push(await run());
+  while (totalMs(runs) < rounds * cpuMs && runs.length < rounds * runsMax) runs.push(await run());
   return runs;
 }
 

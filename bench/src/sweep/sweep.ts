@@ -5,6 +5,8 @@ import { type Stage, startStage, type Target } from './stage.ts';
 
 export interface SweepOptions {
   readonly seed: number;
+  readonly rounds: number;
+  readonly hasEtcd: boolean;
   /** Limits the run to these interfaces and to `limited`, which adds the member with a memory limit. */
   readonly via: readonly string[] | undefined;
 }
@@ -20,7 +22,7 @@ export async function sweep(rows: readonly Row[], options: SweepOptions): Promis
   const measure = async (target: Target, row: Row): Promise<Map<Interface, Costs>> => {
     const stage = stages.get(target) ?? (await startStage(target));
     stages.set(target, stage);
-    const scene = { seed: options.seed, interfaces: interfacesOf(row).filter(isChosen) };
+    const scene = { seed: options.seed, rounds: options.rounds, interfaces: interfacesOf(row).filter(isChosen) };
     try {
       const large = await measureScene(stage, row, { ...scene, size: row.size * largeFactor, isLarge: true });
       const usual = await measureScene(stage, row, { ...scene, size: row.size, isLarge: false });
@@ -38,7 +40,7 @@ export async function sweep(rows: readonly Row[], options: SweepOptions): Promis
   console.log(heading);
   for (const row of rows.filter((one) => interfacesOf(one).some(isChosen))) {
     const { subject = 'member' } = row;
-    const etcd = row.isQuorateOnly ? undefined : await measure('etcd', row);
+    const etcd = row.isQuorateOnly || !options.hasEtcd ? undefined : await measure('etcd', row);
     // A member's memory limit does not change the work of a tool.
     const targets: Target[] = subject !== 'tool' && isChosen('limited') ? ['quorate', 'limited'] : ['quorate'];
     for (const target of targets) {
