@@ -14,6 +14,7 @@ import {
 } from './range-reader.ts';
 import type { MvccStore } from './store.ts';
 import { createStore, keyAt, numberedKeys, rangeOfAll } from './testing/test-store.ts';
+import { ValueOrder } from './value-order.ts';
 
 type Init = Partial<etcdserverpb.RangeRequest>;
 const { ASCEND, DESCEND } = etcdserverpb.SortOrder;
@@ -88,16 +89,17 @@ test('a sort takes many steps, and more if it must read its values for each comp
   const stepsOf = (sortTarget: number, sortedBytesMax: number) => {
     const { store, write } = createStore({ sortedBytesMax });
     const expected = Array.from({ length: 128 }, (_, i) => keyAt((i * 37) % 128));
-    for (const [i, key] of expected.entries()) write({ [key]: keyAt(i) });
+    // The first bytes decide only between the two halves.
+    for (const [i, key] of expected.entries()) write({ [key]: `${i >> 6}------${keyAt(i)}` });
     const reader = open(store, { sortTarget });
     let steps = 1;
     while (!reader.step(16)) steps++;
     assert.deepEqual(keysOf(reader.result), expected);
     return steps;
   };
-  // There are eight steps each for the scan, the runs, three merges and the result. Numbers are also copied.
+  // There are eight steps each for the scan, the ranks, the runs, three merges and the result.
   const [numbers, values, stored] = [stepsOf(MOD, 0), stepsOf(VALUE, 1e9), stepsOf(VALUE, 0)];
-  assert.ok(values >= 47 && values <= 49 && numbers >= 54 && numbers <= 57, `${values} and ${numbers} steps`);
+  assert.ok(values >= 54 && values <= 57 && numbers >= 54 && numbers <= 57, `${values} and ${numbers} steps`);
   assert.ok(stored > 90 && stored < 150, `${stored} steps`);
 });
 
@@ -241,4 +243,13 @@ test('a sort by a number with a small limit does not collect the other keys', ()
   const reader = open(store, { sortTarget: CREATE, sortOrder: DESCEND, limit: 1 });
   for (; !reader.step(16);) assert(reader.sortedBytes < 100);
   assert.deepEqual([keysOf(reader.result), reader.result.more], [[keyAt(299)], true]);
+});
+
+test('a sort of values with a long common beginning compares no whole values', (t) => {
+  const { store, write } = createStore();
+  write(numberedKeys(300, (i) => `${'x'.repeat(2000)}${keyAt((i * 7) % 300)}`));
+  const comparisons = t.mock.method(ValueOrder.prototype, 'compare');
+  const reader = open(store, { sortTarget: VALUE, sortOrder: ASCEND, limit: 3 });
+  while (!reader.step(64));
+  assert.deepEqual([keysOf(reader.result), comparisons.mock.callCount()], [[0, 43, 86].map(keyAt), 0]);
 });

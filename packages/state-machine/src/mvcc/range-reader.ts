@@ -85,7 +85,7 @@ export class RangeReader {
   /** A sort by a number with a small limit collects its matches here instead. Locks and elections send such sorts. */
   private readonly best: BestKeys | undefined;
   private sortValues: ValueOrder | undefined;
-  private flatNumbers = new Float64Array(0);
+  private flatRanks = new Float64Array(0);
   private flattenedCount = 0;
   private sorter: MergeSort | undefined;
   private fetched = 0;
@@ -273,19 +273,13 @@ export class RangeReader {
       this.sortValues ??= new ValueOrder(this.store);
       this.sortValues.add(foundMain, foundSub, record, this.fields.valueStart, this.fields.valueEnd);
     } else if (request.sortTarget !== SortTarget.KEY) {
-      const rank = this.rankOf(foundMain);
-      if (this.best === undefined) this.sortNumbers.push(rank);
-      else this.best.add(id, rank);
+      const { sortTarget, sortOrder } = request;
+      const number =
+        sortTarget === SortTarget.VERSION ? this.version : sortTarget === SortTarget.CREATE ? this.create : foundMain;
+      if (this.best === undefined) this.sortNumbers.push(number);
+      else this.best.add(id, sortOrder === SortOrder.DESCEND ? -number : number);
     }
     if (this.best === undefined) this.ids.push(id);
-  }
-
-  /** Returns a number by which the current match is sorted in ascending order. */
-  private rankOf(mod: number): number {
-    const { sortTarget, sortOrder } = this.request;
-    const number =
-      sortTarget === SortTarget.VERSION ? this.version : sortTarget === SortTarget.CREATE ? this.create : mod;
-    return sortOrder === SortOrder.DESCEND ? -number : number;
   }
 
   private endScan(): void {
@@ -306,20 +300,16 @@ export class RangeReader {
     result.more = request.limit > 0 && found > request.limit;
     this.fetchEnd = result.more ? request.limit : found;
     this.phase = 'fetch';
-    const isDescending = request.sortOrder === SortOrder.DESCEND;
     // These keys are in order already.
     if (request.sortTarget === SortTarget.KEY || this.best !== undefined) return;
     const { sortValues } = this;
-    if (sortValues !== undefined) {
-      this.sorter = new MergeSort(found, (a, b) => {
-        const order = sortValues.compare(a, b);
-        return isDescending ? -order : order;
-      });
-    } else {
-      const numbers = new Float64Array(found);
-      this.flatNumbers = numbers;
-      this.sorter = new MergeSort(found, (a, b) => (numbers[a] as number) - (numbers[b] as number));
-    }
+    const ranks = new Float64Array(found);
+    const sign = request.sortOrder === SortOrder.DESCEND ? -1 : 1;
+    this.flatRanks = ranks;
+    this.sorter = new MergeSort(
+      found,
+      (a, b) => sign * ((ranks[a] as number) - (ranks[b] as number) || (sortValues?.compare(a, b) ?? 0)),
+    );
     this.phase = 'sort';
   }
 
@@ -332,12 +322,14 @@ export class RangeReader {
   }
 
   private sort(budget: number): number {
-    if (this.sortValues?.isInMemory === false) return this.sortStored(this.sortValues, budget);
-    // Each number is compared about twenty times. That is twice as fast in a single array.
-    for (const end = Math.min(this.flatNumbers.length, this.flattenedCount + budget); this.flattenedCount < end;) {
-      this.flatNumbers[this.flattenedCount] = this.sortNumbers.at(this.flattenedCount++);
+    const { flatRanks, sortValues } = this;
+    // Each rank is compared about twenty times. That is twice as fast in a single array.
+    for (const end = Math.min(flatRanks.length, this.flattenedCount + budget); this.flattenedCount < end;) {
+      const position = this.flattenedCount++;
+      flatRanks[position] = sortValues?.rankOf(position) ?? this.sortNumbers.at(position);
     }
-    if (this.flattenedCount < this.flatNumbers.length) return budget;
+    if (this.flattenedCount < flatRanks.length) return budget;
+    if (sortValues?.isInMemory === false) return this.sortStored(sortValues, budget);
     if (this.sorter?.step(budget)) this.phase = 'fetch';
     return Math.min(budget, this.ids.length);
   }

@@ -1,5 +1,5 @@
 import { allocate } from '@quorate/api';
-import { compareBytes, copyBytes } from '@quorate/base';
+import { compareBytes, copyBytes, equalBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { viewBytes } from './response-size.ts';
 import type { StoreState } from './store-state.ts';
@@ -9,6 +9,8 @@ import { locateRecord } from './stored-record.ts';
 const partBytes = { first: 256, max: 256 * 1024 };
 /** Finding a record takes about as long as reading this many bytes. */
 const lookupBytes = 2048;
+/** A number has room for this many bytes. */
+const rankBytes = 6;
 const numbersPerPlace = 4;
 /** A view keeps its whole page in memory, so a value is copied if it has less than this share of the page. */
 const viewedShareMin = 1 / 4;
@@ -24,6 +26,8 @@ export class ValueOrder {
   /** The bytes that all comparisons have read. */
   readBytes = 0;
   private readonly store: StoreState;
+  /** The beginning that all values have in common. */
+  private common: Uint8Array | undefined;
   /** The page of the last value that was not copied. */
   private viewed: ArrayBufferLike | undefined;
   private readonly kept = new ChunkedList<Uint8Array>();
@@ -43,6 +47,7 @@ export class ValueOrder {
   /** Adds the value `record[start, end)`. */
   add(main: number, sub: number, record: Uint8Array, start: number, end: number): void {
     const { sortedBytesMax } = this.store;
+    this.narrowCommon(record, start, end);
     if (this.heldBytes < wholeShare * sortedBytesMax) {
       this.keep(this.kept, record.subarray(start, end));
       return;
@@ -51,6 +56,30 @@ export class ValueOrder {
       this.keep(this.firstParts, record.subarray(start, Math.min(end, start + partBytes.first)));
     for (const number of [main, sub, start, end - start]) this.places.push(number);
     this.heldBytes += 8 * numbersPerPlace;
+  }
+
+  private narrowCommon(record: Uint8Array, start: number, end: number): void {
+    const common = this.common ?? copyBytes(record, start, Math.min(end, start + partBytes.max));
+    const value = record.subarray(start, Math.min(end, start + common.length));
+    this.common = equalBytes(value, common)
+      ? common
+      : common.subarray(
+          0,
+          common.findIndex((byte, i) => byte !== value[i]),
+        );
+  }
+
+  /**
+   * Returns the first bytes after the common beginning as a number. Only values with equal ranks need {@link compare}.
+   * Call it after the last value was added.
+   */
+  rankOf(position: number): number {
+    const from = this.common?.length ?? 0;
+    const bytes = this.part(position, from, from + rankBytes);
+    if (position >= this.kept.length) this.readBytes += lookupBytes;
+    let rank = 0;
+    for (let i = 0; i < rankBytes; i++) rank = 256 * rank + (bytes[i] ?? 0);
+    return rank;
   }
 
   private keep(list: ChunkedList<Uint8Array>, value: Uint8Array): void {
@@ -79,7 +108,7 @@ export class ValueOrder {
     const { kept, places, firstParts } = this;
     if (position < kept.length) return kept.at(position).subarray(from, to);
     const further = position - kept.length;
-    if (from === 0 && further < firstParts.length) return firstParts.at(further);
+    if (to <= partBytes.first && further < firstParts.length) return firstParts.at(further).subarray(from, to);
     const at = numbersPerPlace * further;
     const [start, length] = [places.at(at + 2), places.at(at + 3)];
     return locateRecord(this.store, places.at(at), places.at(at + 1)).subarray(
