@@ -2,7 +2,7 @@ import { type Clock, crc32c, emptyBytes, latin1FromBytes } from '@quorate/base';
 import { Slice } from '@quorate/bbolt';
 import type { BackendReader } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
-import { encodeRevisionKey } from './revision-key.ts';
+import { tombstoneKeyBytes, writeRevisionKey } from './revision-key.ts';
 
 const notHashed: ReadonlySet<string> = new Set([MetaKey.consistentIndex, MetaKey.term, MetaKey.storageVersion]);
 
@@ -27,10 +27,11 @@ async function hashRevisions(reader: BackendReader, slice: Slice, start: number)
   let crc = start;
   let fromMain = 0;
   let fromSub = 0;
+  const key = new Uint8Array(tombstoneKeyBytes);
   for (let more = true; more;) {
     more = false;
     reader.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
-      crc = crc32c(crc32c(crc, encodeRevisionKey(main, sub, tombstone)), value);
+      crc = crc32c(crc32c(crc, key, 0, writeRevisionKey(key, 0, main, sub, tombstone)), value);
       if (!slice.spent()) return true;
       [fromMain, fromSub, more] = [main, sub + 1, true];
       return false;
