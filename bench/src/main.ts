@@ -51,6 +51,7 @@ const { values: options } = parseArgs({
     'mix-with': { type: 'string' },
     sweep: { type: 'boolean', default: false },
     seed: { type: 'string', default: '1' },
+    profile: { type: 'boolean', default: false },
     via: { type: 'string', multiple: true },
     cold: { type: 'boolean', default: false },
     listers: { type: 'boolean', default: false },
@@ -88,7 +89,17 @@ async function main(): Promise<void> {
   if (options.sweep) {
     console.log(machine);
     const seed = Number(options.seed);
-    writeReport({ etcd, seed, results: await sweep(choose(allRows), { seed, rounds, hasEtcd: kinds.includes('etcd'), via: options.via }) });
+    writeReport({
+      etcd,
+      seed,
+      results: await sweep(choose(allRows), {
+        seed,
+        rounds,
+        hasEtcd: kinds.includes('etcd'),
+        via: options.via,
+        hasProfiles: options.profile,
+      }),
+    });
     return;
   }
   if (options.defragment !== undefined) {

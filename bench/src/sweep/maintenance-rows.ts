@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, type Init, loadMethods, type Method, services } from '@quorate/api';
+import { freePort } from '@quorate/harness';
 import type { Interface, Row } from './row.ts';
 import { repeat, type Scene } from './scene.ts';
 import type { Shape } from './shape.ts';
@@ -79,10 +80,11 @@ export const maintenanceRows: readonly Row[] = [
         repeat(
           scene.size,
           async () => {
-            // The learner never starts, and its URLs are those of the member's own client port.
-            const { member } = await wire.call(MemberAdd, { peerUrls: [scene.server.url], isLearner: true });
+            // The learner never starts. Its id follows from its URL, and a removed id cannot return.
+            const peerUrls = [`http://127.0.0.1:${await freePort()}`];
+            const { member } = await wire.call(MemberAdd, { peerUrls, isLearner: true });
             const id = member?.id;
-            await wire.call(MemberUpdate, { id, peerUrls: [scene.server.url] });
+            await wire.call(MemberUpdate, { id, peerUrls });
             await assert.rejects(wire.call(MemberPromote, { id }));
             await wire.call(MemberRemove, { id });
           },

@@ -43,19 +43,32 @@ export interface SceneOptions {
   readonly rounds: number;
 }
 
-/** Measures one size of a row through each interface. */
-export async function measureScene(stage: Stage, row: Row, options: SceneOptions): Promise<Map<Interface, Cost>> {
-  const { seed, size, interfaces, isLarge, rounds } = options;
+/** Sets a row up, passes its operation to `use`, and clears the member afterwards. */
+export async function inScene<T>(
+  stage: Stage,
+  row: Row,
+  { seed, size }: { seed: number; size: number },
+  use: (operation: Operation) => Promise<T>,
+): Promise<T> {
   const scene = new Scene(stage, { seed, size, shape: { ...drawShape(seed, row.name), ...row.shape } });
-  const costs = new Map<Interface, Cost>();
-  try {
-    await addBystanders(scene);
-    const operation = await row.setUp(scene);
+  const result = await addBystanders(scene)
+    .then(() => row.setUp(scene))
+    .then(use)
+    .finally(() => scene.cleanup.close());
+  await clearStage(stage);
+  return result;
+}
+
+/** Measures one size of a row through each interface. */
+export function measureScene(stage: Stage, row: Row, options: SceneOptions): Promise<Map<Interface, Cost>> {
+  const { interfaces, isLarge, rounds } = options;
+  return inScene(stage, row, options, async (operation) => {
+    const costs = new Map<Interface, Cost>();
     for (const via of interfaces) {
       const runFor = (cpuMs: number) => repeatRuns(() => measureRun(stage, row, operation, via), cpuMs, rounds);
       // A tool starts anew with each run.
       const isCompiled = stage.target !== 'etcd' && row.subject !== 'tool';
-      if (isLarge && row.subject !== 'tool') await runFor(isCompiled ? warmUpMs : 0);
+      if (row.subject !== 'tool') await runFor(isLarge && isCompiled ? warmUpMs : 0);
       const stall = () => measureStall(stage, row, operation, via);
       let stallMs = isLarge && isCompiled ? await stall() : 0;
       if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, await stall());
@@ -63,11 +76,8 @@ export async function measureScene(stage: Stage, row: Row, options: SceneOptions
       const peakBytes = Math.max(...runs.map((run) => run.peakBytes));
       costs.set(via, { cpuMs: totalMs(runs) / runs.length, peakBytes, stallMs });
     }
-  } finally {
-    await scene.cleanup.close();
-  }
-  await clearStage(stage);
-  return costs;
+    return costs;
+  });
 }
 
 async function addBystanders(scene: Scene): Promise<void> {

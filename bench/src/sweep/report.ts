@@ -13,6 +13,8 @@ export interface Result {
   readonly subject: string;
   readonly quorate: Costs;
   readonly etcd: Costs | undefined;
+  /** The functions that take the most time at the large size. */
+  profile?: string;
 }
 
 const goals = { share: 1, growth: 15, stallMs: 50 } as const;
@@ -31,8 +33,10 @@ const badnessOf = (result: Result): number =>
     stallMsOf(result) / goals.stallMs,
   );
 
+export const missesGoal = (result: Result): boolean => badnessOf(result) > 1;
+
 const columns = ([name = '', ...cells]: readonly string[]): string =>
-  name.padEnd(64) + cells.map((cell) => cell.padStart(9)).join('');
+  name.padEnd(76) + cells.map((cell) => cell.padStart(9)).join('');
 
 export const heading: string = [
   columns(['', 'share of', 'ms usual', '', 'ms large', '', 'growth', '', 'MiB', '', 'stall']),
@@ -42,15 +46,17 @@ export const heading: string = [
 export function formatResult(result: Result): string {
   const both = (figure: (costs: Costs) => number, digits: number): string[] =>
     [result.quorate, result.etcd].map((costs) => (costs === undefined ? '-' : figure(costs).toFixed(digits)));
-  return columns([
-    result.name,
-    shareOf(result)?.toFixed(2) ?? '-',
-    ...both(({ usual }) => usual.cpuMs, 1),
-    ...both(({ large }) => large.cpuMs, 1),
-    ...both(growthOf, 1),
-    ...both(({ large }) => large.peakBytes / 2 ** 20, 0),
-    stallMsOf(result).toFixed(0),
-  ]);
+  return (
+    columns([
+      result.name,
+      shareOf(result)?.toFixed(2) ?? '-',
+      ...both(({ usual }) => usual.cpuMs, 1),
+      ...both(({ large }) => large.cpuMs, 1),
+      ...both(growthOf, 1),
+      ...both(({ large }) => large.peakBytes / 2 ** 20, 0),
+      stallMsOf(result).toFixed(0),
+    ]) + (result.profile === undefined ? '' : `\n    ${result.profile}`)
+  );
 }
 
 /** Returns all results with the worst first, and a summary for each subject. */

@@ -87,6 +87,8 @@ export class Scene {
       return this.direct.call(services.KV.methods.Txn, { success: puts(batch.map((put) => ({ ...put, lease }))) });
     };
     for (let version = 0; version < versions; version++) await repeat(Math.ceil(count / perTxn), write, 4);
+    // A member commits its database before a hash. Otherwise the next operation would pay for that commit.
+    await this.direct.call(services.Maintenance.methods.Hash, {});
     return this.revision();
   }
 

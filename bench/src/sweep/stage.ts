@@ -25,6 +25,7 @@ export interface Stage {
 
 const { Auth, KV, Lease, Maintenance } = services;
 const memoryLimit = '512MiB';
+const profileFlag = '--enable-pprof';
 const proxyStartMs = 60_000;
 
 export async function startStage(target: Target): Promise<Stage> {
@@ -33,6 +34,7 @@ export async function startStage(target: Target): Promise<Stage> {
   const flags = [
     '--max-learners=100',
     '--bcrypt-cost=4',
+    ...(isQuorate ? [profileFlag] : []),
     ...(target === 'limited' ? [`--memory-limit=${memoryLimit}`] : []),
   ];
   const server = await startServer(isQuorate ? 'quorate' : 'etcd', { isSecure: false, flags });
@@ -57,9 +59,13 @@ async function startProxy(isQuorate: boolean, memberPort: number, port: number, 
   const program = serverProgram(isQuorate ? 'quorate' : 'etcd37');
   if (!program.found) throw new Error(program.reason);
   const flags = [`--endpoints=127.0.0.1:${memberPort}`, `--listen-addr=127.0.0.1:${port}`, `--data-dir=${directory}`];
-  const proxy = new Child(program.command, [...program.args, 'grpc-proxy', 'start', ...flags], {
-    logFile: `${directory}/proxy.log`,
-  });
+  const proxy = new Child(
+    program.command,
+    [...program.args, 'grpc-proxy', 'start', ...flags, ...(isQuorate ? [profileFlag] : [])],
+    {
+      logFile: `${directory}/proxy.log`,
+    },
+  );
   await waitUntil('the proxy to serve', proxyStartMs, () =>
     fetch(`http://127.0.0.1:${port}/health`).then(
       ({ ok }) => ok,
