@@ -5,7 +5,7 @@
 import { etcdVersion } from '@quorate/api';
 import type { IncomingPeerRequest, PeerDialer, PeerHandler, PeerRequest } from './peer-http.ts';
 import { PeerHeader, senderOf } from './protocol/headers.ts';
-import { autopilotPath, instancePath } from './protocol/paths.ts';
+import { autopilotPath, instancePath, probingPath } from './protocol/paths.ts';
 import { plainError } from './protocol/responses.ts';
 
 /** The sender of a request for raft. Other requests do not name theirs. */
@@ -27,7 +27,7 @@ export interface InstanceGate {
 }
 
 /** Through these paths a member finds out who the other one is. */
-const openPaths = new Set(['/members', '/version', '/raft/probing', instancePath, autopilotPath]);
+const openPaths = new Set(['/members', '/version', probingPath, instancePath, autopilotPath]);
 
 function checkRequest(gate: InstanceGate, request: IncomingPeerRequest): Admission {
   const header = (name: string) => request.header(name);

@@ -18,6 +18,11 @@ export interface PeerRequest {
    * a reused connection breaks before the response. It sends any other request at most once.
    */
   readonly isRepeatable?: boolean;
+  /**
+   * The request is a periodic probe. Instead of a new connection, the dialer may use the connection of the previous
+   * probe while it has no sign that a new connection would fail.
+   */
+  readonly isProbe?: boolean;
 }
 
 export interface PeerResponse {

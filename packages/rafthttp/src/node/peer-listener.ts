@@ -10,6 +10,7 @@ import { guardServer, ownerOf, type Resolver, type TlsMaterial } from '@quorate/
 import { bindServer, createHttpServer, type HttpServerSettings, refusingPages } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { withoutWaiting } from '../protocol/headers.ts';
+import { probingPath } from '../protocol/paths.ts';
 import { noMemberYet } from '../protocol/responses.ts';
 import { headerOf } from './peer-target.ts';
 import { ResponseSink } from './response-sink.ts';
@@ -130,6 +131,7 @@ function secureServer(url: string, settings: HttpServerSettings, options: PeerLi
   }
   const { server } = createHttpServer({
     ...settings,
+    onRequest: refusingOutdatedProbes(tls, settings.onRequest),
     tls: { ...tls.serverOptions, ALPNProtocols: ['http/1.1'] },
   });
   guardServer(server as SecureServer, tls, {
@@ -138,6 +140,23 @@ function secureServer(url: string, settings: HttpServerSettings, options: PeerLi
     ...(resolver === undefined ? {} : { resolver }),
   });
   return server;
+}
+
+/**
+ * A prober keeps its connection, and cannot see that this member has read other TLS files. So the listener closes such
+ * a connection, and the prober at once repeats the probe with a new handshake.
+ */
+function refusingOutdatedProbes(tls: TlsMaterial, onRequest: RequestListener): RequestListener {
+  const handshakes = new WeakMap<Socket, () => boolean>();
+  return (request, response) => {
+    const { socket } = request;
+    if (request.url === probingPath && socket instanceof TLSSocket) {
+      const isCurrent = handshakes.get(socket);
+      if (isCurrent === undefined) handshakes.set(socket, tls.watchHandshake(socket));
+      else if (!isCurrent()) return void socket.destroy();
+    }
+    onRequest(request, response);
+  };
 }
 
 /** Requests that arrive before the member can respond wait for it, for any time. */

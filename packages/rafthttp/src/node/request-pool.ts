@@ -4,10 +4,13 @@ import type { PeerExchange, PeerRequest, PeerResponse } from '../peer-http.ts';
 import type { ReadHeader } from '../protocol/headers.ts';
 import { type ResponseEvents, ResponseParser } from '../protocol/response-parser.ts';
 import { connectPeer, type PeerSocketOptions, type PeerTarget, peerTarget, requestHead } from './peer-target.ts';
+import { watchProbeConnection } from './probe-connection.ts';
 import { cancelled, unreachable } from './unreachable.ts';
 
 /** Idle connections are closed before etcd closes them, which it does after 5 to 10 s. */
 const idleMs = 4_000;
+/** The connection of the probes must outlast their interval. */
+const probeIdleMs = 8_000;
 
 /** The maximum size of a response that is read completely. */
 export const responseBytesMax = 16 * 1024 * 1024;
@@ -24,6 +27,8 @@ export class RequestPool {
   private readonly connections = new Set<PooledConnection>();
   /** The idle connections by URL. The last one that became idle is used first. */
   private readonly idle = new Map<string, PooledConnection[]>();
+  /** The idle connection of the fresh probes of each URL. */
+  private readonly idleProbes = new Map<string, ProbeConnection>();
 
   constructor(options: PeerSocketOptions) {
     this.options = options;
@@ -33,14 +38,15 @@ export class RequestPool {
     for (const connection of this.connections) connection.fail(cancelled());
   }
 
-  /** @param fresh sends the request on a new connection, which is closed after the response */
+  /** @param fresh sends the request on a new connection, which is closed after the response unless it is a probe */
   request(request: PeerRequest, fresh = false): PeerExchange {
     const isRepeatable = request.method === 'GET' || request.isRepeatable === true;
+    const isFreshProbe = fresh && request.isProbe === true;
     let cancel = (): void => {};
     const reply = new Promise<PeerResponse>((resolve, reject) => {
       const target = peerTarget(request.url);
       const send = (idle: PooledConnection | undefined): void => {
-        const connection = idle ?? this.open(request.url, target, fresh);
+        const connection = idle ?? (isFreshProbe ? this.openForProbes(request.url, target) : this.open(request.url, target, fresh));
         const exchange: Exchange = {
           resolve,
           reject: (error, isStale) => {
@@ -53,13 +59,14 @@ export class RequestPool {
         cancel = () => connection.cancel(exchange);
         connection.send(requestHead(target, request), request.body, exchange);
       };
-      send(fresh ? undefined : this.idle.get(request.url)?.pop());
+      if (isFreshProbe) send(this.takeProbeConnection(request.url));
+      else send(fresh ? undefined : this.idle.get(request.url)?.pop());
     });
     return { reply, cancel: () => cancel() };
   }
 
   private open(url: string, target: PeerTarget, fresh: boolean): PooledConnection {
-    const connection: PooledConnection = new PooledConnection(target, this.options, {
+    const connection: PooledConnection = new PooledConnection(target, this.options, idleMs, {
       idle: () => {
         const idle = this.idle.get(url);
         if (fresh) connection.fail(cancelled());
@@ -76,6 +83,32 @@ export class RequestPool {
     this.connections.add(connection);
     return connection;
   }
+
+  private openForProbes(url: string, target: PeerTarget): PooledConnection {
+    const connection: PooledConnection = new PooledConnection(target, this.options, probeIdleMs, {
+      idle: () => this.idleProbes.set(url, { connection, isReusable }),
+      closed: () => {
+        this.connections.delete(connection);
+        if (this.idleProbes.get(url)?.connection === connection) this.idleProbes.delete(url);
+      },
+    });
+    const isReusable = watchProbeConnection(connection.socket, target, this.options);
+    this.connections.add(connection);
+    return connection;
+  }
+
+  private takeProbeConnection(url: string): PooledConnection | undefined {
+    const idle = this.idleProbes.get(url);
+    this.idleProbes.delete(url);
+    if (idle?.isReusable()) return idle.connection;
+    idle?.connection.fail(cancelled());
+    return undefined;
+  }
+}
+
+interface ProbeConnection {
+  readonly connection: PooledConnection;
+  isReusable(): boolean;
 }
 
 interface Exchange {
@@ -90,8 +123,8 @@ interface PooledConnectionEvents {
 }
 
 class PooledConnection implements ResponseEvents {
+  readonly socket: Socket;
   private readonly events: PooledConnectionEvents;
-  private readonly socket: Socket;
   private isOver = false;
   /** The active request, and what has arrived of its response. */
   private exchange: Exchange | undefined;
@@ -102,7 +135,7 @@ class PooledConnection implements ResponseEvents {
   private chunks: Uint8Array[] = [];
   private length = 0;
 
-  constructor(target: PeerTarget, options: PeerSocketOptions, events: PooledConnectionEvents) {
+  constructor(target: PeerTarget, options: PeerSocketOptions, idleTimeoutMs: number, events: PooledConnectionEvents) {
     this.events = events;
     const onread = { buffer: readBuffer, callback: (length: number) => this.read(readBuffer.subarray(0, length)) };
     const lost = (error: Error) => this.fail(error, !this.hasResponse);
@@ -112,7 +145,7 @@ class PooledConnection implements ResponseEvents {
       if (this.hasResponse && this.parser.mayEnd) this.end();
       lost(new Error('the connection was closed'));
     });
-    this.socket.setTimeout(idleMs, () => {
+    this.socket.setTimeout(idleTimeoutMs, () => {
       if (this.exchange === undefined) this.fail(cancelled());
     });
   }

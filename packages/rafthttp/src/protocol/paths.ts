@@ -1,3 +1,5 @@
+export const probingPath = '/raft/probing';
+
 /* Only Quorate has these paths. */
 export const autopilotPath = '/quorate/autopilot';
 export const instancePath = '/quorate/instance';

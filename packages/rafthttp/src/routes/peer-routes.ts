@@ -3,7 +3,7 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
-import { autopilotPath, instancePath, leaseTimesPath, loadPath, renewalsPath, speedPath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, loadPath, renewalsPath, probingPath, speedPath } from '../protocol/paths.ts';
 import { internalError, jsonResponse, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
@@ -21,7 +21,7 @@ type Routes = readonly (readonly [path: string, route: Route])[];
 const raftPaths = ({ clock, source }: PeerContext, raft: RaftRoutes): Routes => [
   ['/raft', (request) => raft.message(request)],
   ['/raft/snapshot', (request) => raft.snapshot(request)],
-  ['/raft/probing', () => raft.probing()],
+  [probingPath, () => raft.probing()],
   ['/raft/stream/', (request) => raft.stream(request)],
   [
     speedPath,

@@ -1,6 +1,7 @@
 import { memberWarnings, messageOf, type Timer } from '@quorate/base';
 import type { PeerExchange, PeerResponse } from '../peer-http.ts';
 import { parseProbeJson } from '../protocol/documents.ts';
+import { probingPath } from '../protocol/paths.ts';
 import type { PeerContext } from './peer-context.ts';
 import { UrlPicker } from './url-picker.ts';
 
@@ -61,7 +62,7 @@ export class Prober {
     if (this.exchange !== undefined) this.onFailure(this.exchange, 'timeout');
     const url = this.picker.pick();
     const startedMs = clock.nowMs();
-    const request = { method: 'GET', url, path: '/raft/probing', headers: {} } as const;
+    const request = { method: 'GET', url, path: probingPath, headers: {}, isProbe: true } as const;
     const exchange = dialer.request(request, this.kind === 'ROUND_TRIPPER_RAFT_MESSAGE');
     this.exchange = exchange;
     exchange.reply.then(

@@ -146,6 +146,21 @@ export class TlsMaterial {
     });
   }
 
+  /**
+   * Returns a function that tells whether a new handshake would still be like that of this socket: the member has read
+   * no other files since this call, and no certificate of the other end has expired.
+   */
+  watchHandshake(socket: TLSSocket): () => boolean {
+    const { contents } = this;
+    let notAfterMs: number | undefined;
+    return () => {
+      notAfterMs ??= Math.min(
+        ...linkedCertificates(socket.getPeerCertificate(true) ?? {}).map((raw) => new ParsedCertificate(raw).notAfterMs),
+      );
+      return this.contents === contents && Date.now() <= notAfterMs;
+    };
+  }
+
   /** Tells whether the CA file also admits the certificates of a CA that `other` trusts. */
   sharesAuthorityWith(other: TlsMaterial | undefined): boolean {
     return (
