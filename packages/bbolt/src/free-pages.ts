@@ -30,7 +30,8 @@ export class FreePages {
   private prefersFront = false;
   private pending: Pending[] = [];
   /** The transaction that allocated each page. It is recorded only while an older read transaction is open. */
-  private readonly allocatedBy = new Map<number, number>();
+  private allocatedBy = new Map<number, number>();
+  private newestAllocator = 0;
   private pruneSize = pruneSizeMin;
   /** Counts the open read transactions of each txid. */
   private readonly readers = new Map<number, number>();
@@ -123,7 +124,9 @@ export class FreePages {
 
   /** Records which transaction allocated a page. Also called for pages after the high-water mark. */
   recordAllocation(id: number, txid: number): void {
-    if (this.readers.size > 0) this.allocatedBy.set(id, txid);
+    if (this.readers.size === 0) return;
+    this.allocatedBy.set(id, txid);
+    this.newestAllocator = Math.max(this.newestAllocator, txid);
   }
 
   /** Adds the runs (pairs of id and count) that the committed transaction `txid` stopped using. */
@@ -141,8 +144,7 @@ export class FreePages {
 
   /** Frees the pending pages that no open read transaction can reach. */
   releasePending(): void {
-    if (this.readers.size === 0) this.allocatedBy.clear();
-    else if (this.allocatedBy.size > this.pruneSize) this.prune();
+    this.prune();
     const remaining: Pending[] = [];
     for (const batch of this.pending) {
       const kept = this.readers.has(batch.blockedBy) ? batch : this.releaseBatch(batch);
@@ -213,6 +215,9 @@ export class FreePages {
    */
   private prune(): void {
     const oldest = Math.min(...this.readers.keys());
+    // A map that lives long would leave its tables as garbage in the old generation, which V8 seldom collects.
+    if (oldest >= this.newestAllocator && this.allocatedBy.size > 0) this.allocatedBy = new Map();
+    if (this.allocatedBy.size <= this.pruneSize) return;
     for (const [id, allocator] of this.allocatedBy) if (allocator <= oldest) this.allocatedBy.delete(id);
     this.pruneSize = Math.max(pruneSizeMin, this.allocatedBy.size * 2);
   }

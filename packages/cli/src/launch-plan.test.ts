@@ -35,10 +35,10 @@ test('a limit that the member will refuse does not stop the launcher', () => {
     assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
 });
 
-test('a member without a memory limit gets no options for a guard of its heap', {
+test('a member without a memory limit can call the collector, but gets no option for a guard of its heap', {
   skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
 }, () => {
-  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112,--disable-sigusr1$/;
+  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112,--disable-sigusr1,--expose-gc$/;
   assert.match(String(optionsOfV8([], {})), sizes);
 });
 

@@ -33,8 +33,11 @@ const collectionFloorOption = '--initial-old-space-size=112';
 /** The backup job reaches this size during its first snapshot. V8 would double it again with later snapshots. */
 const backupJobOption = '--max-semi-space-size=8';
 
-/** The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. */
-const guardOptions = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
+/** A member collects its young generation early, and the guard of the heap starts collections too. */
+const collectorOption = '--expose-gc';
+
+/** The guard of the heap must not count buffers that a collection has already found dead. */
+const guardOption = '--no-concurrent-array-buffer-sweeping';
 
 /** Node.js cannot open a datagram socket by its path, but it can write to one that it inherits. */
 const openNotifySocket = `use Socket; $^F = 1023; my ($socket, $path) = (undef, $ENV{NOTIFY_SOCKET} =~ s/^@/\\0/r);
@@ -66,6 +69,7 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const givenBytes = givenLimitBytes(args, env);
   const containerBytes = containerLimitBytes();
   const memoryLimitBytes = Math.min(givenBytes, containerBytes);
+  const isLimited = Number.isFinite(memoryLimitBytes);
   const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
   // Without this option, a signal can open the debugger before the first script runs.
   const closesDebugger = !has(debuggerOptions);
@@ -76,7 +80,8 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
       : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
     ...(isMember ? [collectionFloorOption] : []),
     ...(closesDebugger ? ['--disable-sigusr1'] : []),
-    ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
+    ...(isMember || isLimited ? [collectorOption] : []),
+    ...(isLimited ? [guardOption] : []),
     ...own,
   ];
   // Each thread of V8's compiler would keep its own free memory.

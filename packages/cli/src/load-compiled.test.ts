@@ -22,7 +22,7 @@ test('a module runs with the code of an earlier process, and without a place for
   const { mtimeMs } = statSync(join(cacheFolder, name));
   assert.equal(run('first'), 'xmodule.cjs1\n');
   assert.deepEqual([readdirSync(cacheFolder), statSync(join(cacheFolder, name)).mtimeMs], [[name], mtimeMs]);
-  run('first', cacheFolder, ['--expose-gc']);
+  run('first', cacheFolder, ['--no-concurrent-array-buffer-sweeping']);
   assert.deepEqual([readdirSync(cacheFolder).length, statSync(join(cacheFolder, name)).mtimeMs], [2, mtimeMs]);
   // V8 itself does not notice this damage.
   const code = readFileSync(join(cacheFolder, name), 'latin1');

@@ -32,8 +32,9 @@ const checksumOf = (path: string, code: Buffer): number => crc32(code, crc32(pat
  * module each time. The cache of Node.js itself lacks the code of functions.
  */
 export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedModule<unknown> {
-  // Only a member with a memory limit has `--expose-gc`. It must not replace the code of other members.
-  const name = `${tag}-${process.version}-${process.arch}${globalThis.gc ? '-gc' : ''}`;
+  // Only a member with a memory limit has this option. It must not replace the code of other members.
+  const hasGuard = process.execArgv.includes('--no-concurrent-array-buffer-sweeping');
+  const name = `${tag}-${process.version}-${process.arch}${hasGuard ? '-gc' : ''}`;
   const cacheFile = cacheFolder === undefined ? undefined : join(cacheFolder, name);
   const cachedData = cacheFile === undefined ? undefined : readCode(cacheFile, path);
   const source = `(function (exports, require, module, __filename, __dirname) {'use strict';${readFileSync(path, 'utf8')}\n})`;

@@ -3,7 +3,8 @@ import { allocateUnsafe } from '@quorate/base';
 import type { EntryEncoder } from '@quorate/replica/core';
 import type { Identity } from '@quorate/state-machine';
 
-const slabBytes = 256 * 1024;
+/** A larger slab would be in use for so long that it reaches the old generation, which V8 seldom collects. */
+const slabBytes = 64 * 1024;
 /** Longer entries have memory of their own, so that they do not waste the rest of a slab. */
 const sharedBytesMax = 16 * 1024;
 

@@ -28,6 +28,7 @@ import { ContainerMonitor, type ContainerMonitorDeps } from './container-monitor
 import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard } from './heap-guard.ts';
+import { YoungCollector, youngGenerationOfV8 } from './young-collector.ts';
 import { monitorHeap } from './heap-metrics.ts';
 import { makeHttpServices } from './http-services.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
@@ -99,6 +100,8 @@ async function openAndServe(
   if (isLimited) logger.info('keeping to a memory limit', { 'memory-limit-bytes': memory.limitBytes });
   const heap =
     isLimited && options.ownsProcess === true && usesV8 ? cleanup.add(new HeapGuard(memory.heapBytes)) : undefined;
+  const young = options.ownsProcess === true && usesV8 ? youngGenerationOfV8() : undefined;
+  if (young !== undefined) cleanup.add(new YoungCollector(platform.clock, young));
   const connectionsMax = Math.min(memory.connections, options.connectionsMax ?? Number.POSITIVE_INFINITY);
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.

@@ -78,13 +78,14 @@ export class KeyValueFields {
   }
 }
 
-const slabBytes = 256 * 1024;
+/** A larger slab would be in use for so long that it reaches the old generation, which V8 seldom collects. */
+const slabBytes = 64 * 1024;
 /** Larger records have memory of their own, so that they do not waste the rest of a slab. */
 const sharedBytesMax = 16 * 1024;
 const sharedFillMin = 0.9;
 
 /**
- * Encodes KeyValues into slabs of 256 KiB and returns views of them. A view keeps its slab in memory. The backend
+ * Encodes KeyValues into slabs of 64 KiB and returns views of them. A view keeps its slab in memory. The backend
  * copies the records into pages at the next commit, so a slab usually lives for a fraction of a second.
  */
 export class KeyValueEncoder {

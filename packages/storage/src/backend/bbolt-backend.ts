@@ -437,6 +437,8 @@ class BboltBackend implements Backend {
       this.committedIndex = batch.consistentIndex;
       this.frozen = undefined;
       this.batches = [this.current];
+      // A dead batch in V8's old generation would keep its records, and their slabs, until the next full collection.
+      batch.revisions.clear();
       this.commitSinceMs = undefined;
       this.lastCommitMs = this.clock.nowMs() - startMs;
       this.metrics.committed(this.database.commitTimes);

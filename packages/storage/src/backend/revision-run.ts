@@ -118,6 +118,12 @@ export class RevisionRun {
     this.holes = 0;
   }
 
+  clear(): void {
+    this.values.length = 0;
+    this.valueBytes = 0;
+    this.holes = 0;
+  }
+
   /** Returns a copy that shares the values. */
   clone(): RevisionRun {
     const copy = new RevisionRun(this.packed);

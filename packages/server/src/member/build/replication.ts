@@ -26,7 +26,7 @@ import type { OpenedMember } from './part-context.ts';
 
 export type ReplicationParts = Readonly<ReturnType<typeof buildReplication>>;
 
-const compactEveryBytesMax = 2 * 1024 * 1024;
+const compactEveryBytesMax = 1024 * 1024;
 const purgeEveryMs = 30_000;
 
 /** Builds Raft, its log and the state machine, and the replica that drives them. */
