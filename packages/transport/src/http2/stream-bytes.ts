@@ -29,7 +29,8 @@ export interface SharedAdmission {
   /** The value of `spareBytes` while the memory is empty. */
   readonly spareBytesMax: number;
   readonly host: PeerHost;
-  open(): Admission;
+  /** @param isArriving tells whether the message waits for its client, and not for the server */
+  open(isArriving: () => boolean): Admission;
   /** Lets the waiting messages of all connections ask again. */
   resumeAll(): void;
   close(): void;

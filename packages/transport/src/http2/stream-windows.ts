@@ -291,7 +291,7 @@ export class StreamWindows<S extends Http2Stream> {
   }
 
   private admissionOf(stream: S): Admission | undefined {
-    const admission = this.admissions.get(stream) ?? this.shared?.open();
+    const admission = this.admissions.get(stream) ?? this.shared?.open(() => isAwaited(stream));
     if (admission !== undefined) this.admissions.set(stream, admission);
     return admission;
   }

@@ -52,6 +52,32 @@ test('old messages wait for a reservation in their order, while young and small 
   );
 });
 
+for (const [name, isArriving, expected] of [
+  ['requests that arrive slowly get reservations for more than half of the memory', true, 27],
+  ['complete requests that wait for a slow server let no further request begin', false, 2],
+] as const) {
+  test(name, () => {
+    const { clock, memory, open } = start(100 * large);
+    open('other', 3 * large);
+    const uploads = Array.from({ length: 50 }, () => {
+      const resume = (): void => void account.request(2 * large);
+      const holder = { address: '', resume, disconnect: assert.fail, stalledSinceMs: () => Infinity };
+      const account: MemoryAccount = memory.open(holder, () => isArriving);
+      resume();
+      return account;
+    });
+    const reserved = () => uploads.filter(({ reservedBytes }) => reservedBytes > 0).length;
+    assert.equal(reserved(), 2);
+    clock.advance(500);
+    for (const account of uploads) account.holder.resume();
+    clock.advance(60_000);
+    assert.equal(reserved(), expected);
+    for (const account of uploads) account.close();
+    const later = Array.from({ length: 5 }, () => open('later', 0).request(2 * large));
+    assert.ok(later.filter((bytes) => bytes === 2 * large).length <= 2, 'the small limit applies again');
+  });
+}
+
 test('a burst of young messages gets only the steps that fit, although none of their bytes has arrived', () => {
   const { clock, open } = start(100 * large);
   open('reserved', 3 * large).request(4 * large);

@@ -36,10 +36,11 @@ const stepBytes = 128 * 1024;
  */
 const youngChecks = 5;
 /**
- * These shares of `fullBytes` limit the messages without a reservation, all messages when one gets a reservation or
- * borrows, all messages when a young one takes a step beside borrowed memory, and a short excess.
+ * These shares of `fullBytes` limit the messages without a reservation, the reservations if some are slow, all messages
+ * when one gets a reservation or borrows, all messages when a young one takes a step beside borrowed memory, and a
+ * short excess.
  */
-const shareMax = { young: 0.4, reserved: 0.8, besideBorrowed: 0.95, excess: 1.25 };
+const shareMax = { young: 0.4, besideSlow: 0.55, reserved: 0.8, besideBorrowed: 0.95, excess: 1.25 };
 const checkEveryMs = 100;
 /** While others wait, a client is disconnected after this time without progress. */
 const stallMs = 10_000;
@@ -52,13 +53,17 @@ export class MemoryAccount {
   firstCheck: number | undefined = undefined;
   /** The memory that the current message has without a reservation, because it comes from a proxy. */
   borrowedBytes = 0;
+  /** The number of checks in a row at which the reserved message has waited for its client. */
+  arrivingChecks = 0;
   readonly holder: MemoryHolder;
+  readonly isArriving: (() => boolean) | undefined;
   private readonly memory: SharedMemory;
   private isClosed = false;
 
-  constructor(memory: SharedMemory, holder: MemoryHolder) {
+  constructor(memory: SharedMemory, holder: MemoryHolder, isArriving?: () => boolean) {
     this.memory = memory;
     this.holder = holder;
+    this.isArriving = isArriving;
   }
 
   add(bytes: number): void {
@@ -121,6 +126,9 @@ export class MemoryAccount {
  * reservation for all its bytes. Slow clients keep their reservations for long. A young message therefore continues
  * without one, in memory of which a slow client can take only little in that time.
  *
+ * Few reservations keep the server busy if their clients are fast, and more would only lengthen its queues. The
+ * reservations of requests that arrive slowly do not count for that small limit, so slow clients can upload together.
+ *
  * The messages of a proxy may be unable to arrive one after the other. They borrow the memory that the others leave.
  */
 export class SharedMemory {
@@ -136,6 +144,8 @@ export class SharedMemory {
   /** The young messages that may take a step. Its bytes count only when they arrive. */
   private readonly stepping = new Set<MemoryAccount>();
   private reservedBytes = 0;
+  /** The part of the reservations whose messages arrive slowly. */
+  private slowBytes = 0;
   /** A message waits for a reservation, so no later one gets one. */
   private hasQueue = false;
   private checks = 0;
@@ -164,8 +174,8 @@ export class SharedMemory {
   }
 
   /** The holder must close the account when it ends. */
-  open(holder: MemoryHolder): MemoryAccount {
-    const account = new MemoryAccount(this, holder);
+  open(holder: MemoryHolder, isArriving?: () => boolean): MemoryAccount {
+    const account = new MemoryAccount(this, holder, isArriving);
     this.accounts.add(account);
     return account;
   }
@@ -215,7 +225,9 @@ export class SharedMemory {
 
   /** One message can always continue. Otherwise none could after many messages have started. */
   private reserve(account: MemoryAccount, bytes: number): boolean {
-    const fits = this.reservedBytes + bytes <= 2 * this.limits.waitBytes && bytes <= this.spareBytes;
+    const { waitBytes, fullBytes } = this.limits;
+    const bytesMax = Math.max(2 * waitBytes, Math.min(2 * waitBytes + this.slowBytes, shareMax.besideSlow * fullBytes));
+    const fits = this.reservedBytes + bytes <= bytesMax && bytes <= this.spareBytes;
     if (this.hasQueue || (this.reservedBytes > 0 && !fits)) return false;
     account.reservedBytes = bytes;
     this.reservedBytes += bytes;
@@ -224,6 +236,8 @@ export class SharedMemory {
 
   unreserve(account: MemoryAccount): void {
     this.reservedBytes -= account.reservedBytes;
+    if (account.arrivingChecks >= youngChecks) this.slowBytes -= account.reservedBytes;
+    account.arrivingChecks = 0;
     account.reservedBytes = 0;
     if (this.waiting.size > 0) this.scheduleResume();
   }
@@ -266,10 +280,22 @@ export class SharedMemory {
       const isInWay = account.bytes > smallBytes || account.reservedBytes > 0;
       if (isInWay && nowMs - account.holder.stalledSinceMs() >= stallMs) this.disconnect(account);
     }
+    if (this.waiting.size > 0) this.countSlowReservations();
     if (this.wasFull) this.disconnectLargest();
     this.wasFull = this.bytes > this.limits.fullBytes;
     if (++this.checks < this.lastYoungCheck || this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
     for (const account of this.stepping) if (!this.isYoung(account)) this.endSteps(account);
+  }
+
+  private countSlowReservations(): void {
+    const formerBytes = this.slowBytes;
+    this.slowBytes = 0;
+    for (const account of this.accounts) {
+      const isArriving = account.reservedBytes > 0 && account.isArriving?.() === true;
+      account.arrivingChecks = isArriving ? account.arrivingChecks + 1 : 0;
+      if (account.arrivingChecks >= youngChecks) this.slowBytes += account.reservedBytes;
+    }
+    if (this.slowBytes > formerBytes) this.scheduleResume();
   }
 
   private disconnectLargest(): void {
@@ -304,7 +330,7 @@ export function admissionTo(memory: SharedMemory, holder: MemoryHolder): SharedA
     },
     spareBytesMax: shareMax.reserved * memory.limits.fullBytes,
     host: entry.host,
-    open: () => memory.open(holder),
+    open: (isArriving) => memory.open(holder, isArriving),
     resumeAll: () => memory.scheduleResume(),
     close() {
       if (--entry.connections === 0) memory.hosts.delete(name);
