@@ -38,7 +38,8 @@ test('a limit that the member will refuse does not stop the launcher', () => {
 test('a member without a memory limit can call the collector, but gets no option for a guard of its heap', {
   skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
 }, () => {
-  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112,--disable-sigusr1,--expose-gc$/;
+  const sizes =
+    /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112,--disable-sigusr1,--expose-gc$/;
   assert.match(String(optionsOfV8([], {})), sizes);
 });
 

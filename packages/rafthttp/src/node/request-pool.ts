@@ -46,7 +46,8 @@ export class RequestPool {
     const reply = new Promise<PeerResponse>((resolve, reject) => {
       const target = peerTarget(request.url);
       const send = (idle: PooledConnection | undefined): void => {
-        const connection = idle ?? (isFreshProbe ? this.openForProbes(request.url, target) : this.open(request.url, target, fresh));
+        const connection =
+          idle ?? (isFreshProbe ? this.openForProbes(request.url, target) : this.open(request.url, target, fresh));
         const exchange: Exchange = {
           resolve,
           reject: (error, isStale) => {

@@ -3,7 +3,15 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
-import { autopilotPath, instancePath, leaseTimesPath, loadPath, renewalsPath, probingPath, speedPath } from '../protocol/paths.ts';
+import {
+  autopilotPath,
+  instancePath,
+  leaseTimesPath,
+  loadPath,
+  probingPath,
+  renewalsPath,
+  speedPath,
+} from '../protocol/paths.ts';
 import { internalError, jsonResponse, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';

@@ -28,7 +28,6 @@ import { ContainerMonitor, type ContainerMonitorDeps } from './container-monitor
 import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard } from './heap-guard.ts';
-import { YoungCollector, youngGenerationOfV8 } from './young-collector.ts';
 import { monitorHeap } from './heap-metrics.ts';
 import { makeHttpServices } from './http-services.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
@@ -42,6 +41,7 @@ import { logClosing, logConfiguration, logServing } from './start-log.ts';
 import { StartProgress } from './start-progress.ts';
 import { superviseMember } from './supervise-member.ts';
 import type { Tracing } from './tracing/open-tracing.ts';
+import { YoungCollector, youngGenerationOfV8 } from './young-collector.ts';
 
 export type { RunningMember, StartOptions, StopOptions };
 

@@ -21,8 +21,9 @@ export interface YoungGeneration {
 
 /**
  * Collects V8's young generation early while the load is light. V8 enlarges that generation under any lasting load, and
- * then waits until it is full. Its garbage and the buffers of that garbage would take 15 MiB more. A smaller maximum would
- * make a heavy load more expensive, which fills the generation between two checks and so ends the early collections.
+ * then waits until it is full. Its garbage and the buffers of that garbage would take 15 MiB more. A smaller maximum
+ * would make a heavy load more expensive, which fills the generation between two checks and so ends the early
+ * collections.
  */
 export class YoungCollector {
   private readonly task: PeriodicTask;

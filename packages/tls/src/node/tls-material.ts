@@ -155,7 +155,9 @@ export class TlsMaterial {
     let notAfterMs: number | undefined;
     return () => {
       notAfterMs ??= Math.min(
-        ...linkedCertificates(socket.getPeerCertificate(true) ?? {}).map((raw) => new ParsedCertificate(raw).notAfterMs),
+        ...linkedCertificates(socket.getPeerCertificate(true) ?? {}).map(
+          (raw) => new ParsedCertificate(raw).notAfterMs,
+        ),
       );
       return this.contents === contents && Date.now() <= notAfterMs;
     };
