@@ -3,9 +3,12 @@
  * every change that the same client makes after it.
  */
 export class Beginnings {
-  /** The numbers of the watches that are not created yet, in ascending order. */
+  /** The numbers of the watches that are not created yet. */
   private readonly pending = new Set<number>();
-  private readonly writes = new Map<() => void, number>();
+  /** The writes that wait, by the number of watches before them. */
+  private readonly writes = new Map<number, Set<() => void>>();
+  /** The first watches, up to this number of them, are all created or have ended. */
+  private settled = 0;
   /** The number of watches that the program has begun. */
   count = 0;
 
@@ -14,19 +17,25 @@ export class Beginnings {
     const number = this.count++;
     this.pending.add(number);
     return () => {
-      if (!this.pending.delete(number)) return;
-      for (const [resume, count] of this.writes) if (!this.isPending(count)) resume();
+      this.pending.delete(number);
+      while (this.settled < this.count && !this.pending.has(this.settled)) {
+        const writes = this.writes.get(++this.settled);
+        for (const resume of writes ?? []) resume();
+      }
     };
   }
 
   /** Tells whether one of the first `count` watches is not created yet. */
   isPending(count: number): boolean {
-    return this.pending.size > 0 && (this.pending.values().next().value as number) < count;
+    return this.settled < count;
   }
 
   /** Waits for the first `count` watches. @returns a function that ends the waiting, which `resume` must call, too */
   wait(count: number, resume: () => void): () => void {
-    this.writes.set(resume, count);
-    return () => this.writes.delete(resume);
+    const writes = this.writes.get(count) ?? new Set();
+    this.writes.set(count, writes.add(resume));
+    return () => {
+      if (writes.delete(resume) && writes.size === 0) this.writes.delete(count);
+    };
   }
 }

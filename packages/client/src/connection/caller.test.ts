@@ -234,6 +234,24 @@ test('a write waits for the watches before it until its timeout, and not for lat
   assert.equal(await written, 'ok');
 });
 
+test('the creation of a watch resumes the writes that wait for it, and looks at no other write', async (t) => {
+  const cluster = new FakeCluster(['a']);
+  const { beginnings } = cluster.caller.parts;
+  const pairs = Array.from({ length: 100 }, () => ({
+    onCreated: beginnings.add(),
+    written: cluster.caller.send('/a', request, callPolicies.write),
+  }));
+  await cluster.clock.advanceAsync(10);
+  const { mock } = t.mock.method(beginnings, 'isPending');
+  for (const [i, { onCreated }] of pairs.entries()) {
+    assert.equal(cluster.requests.length, i);
+    onCreated();
+    await cluster.clock.advanceAsync(10);
+  }
+  await Promise.all(pairs.map(({ written }) => written));
+  assert.ok(mock.callCount() <= 2 * pairs.length, `${mock.callCount()} checks`);
+});
+
 test('a call is repeated although onRepeat throws', async (t) => {
   const cluster = new FakeCluster(['a', 'b']);
   const report = t.mock.method(cluster.caller.parts.warnings, 'report');
