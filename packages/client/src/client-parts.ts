@@ -1,5 +1,6 @@
 import type { UpdateTurns } from './keys/update-turns.ts';
 import type { Leases } from './leases/leases.ts';
+import type { SharedQueues } from './locks/shared-queue.ts';
 import type { Warnings } from './warnings.ts';
 import type { WatchParts } from './watch/watch-parts.ts';
 
@@ -8,4 +9,5 @@ export interface ClientParts extends WatchParts {
   readonly leases: Leases;
   readonly warnings: Warnings;
   readonly updates: UpdateTurns;
+  readonly queues: SharedQueues;
 }

@@ -27,6 +27,7 @@ import { UpdateTurns } from './keys/update-turns.ts';
 import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
+import { SharedQueues } from './locks/shared-queue.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
@@ -110,7 +111,8 @@ export class Client extends KeySpace implements AsyncDisposable {
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
     const [updates, closing] = [new UpdateTurns(clock, common.defaultTimeoutMs), new Cancellation()];
-    super({ clock, caller, leases, watches, beginnings, warnings, updates, closing }, rootNamespace, text);
+    const queues = new SharedQueues();
+    super({ clock, caller, leases, watches, beginnings, warnings, updates, queues, closing }, rootNamespace, text);
     this.balancer = balancer;
     this.disconnecting = disconnecting;
     this.cluster = new ClusterCalls(caller);

@@ -1,14 +1,13 @@
 import { latin1FromBytes } from '@quorate/base';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
-import type { KeySelector } from '../key-selector.ts';
+import type { Key } from '../key-selector.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
 import { bytesOf, type KeyName } from '../keys/namespace.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
-import type { QueueEntry } from './holder-limit.ts';
 
-/** With more blockers, one watch of the whole queue is cheaper than a watch for each key. */
+/** With more blockers or more waiting calls, one watch of the whole queue is cheaper than a watch for each key. */
 export const keyWatchesMax = 16;
 
 /** The watches of a client that waits for a lock. */
@@ -33,31 +32,21 @@ export class BlockerWatches {
         const id = idOf(name);
         const deleted =
           this.deletes.get(id) ??
-          this.until(name.keyBytes ?? name.key, (entries) => entries.length === 0).then(() => this.deletes.delete(id));
+          this.untilMissing(name.keyBytes ?? name.key).then(() => this.deletes.delete(id));
         this.deletes.set(id, deleted);
         return deleted;
       }),
     );
   }
 
-  /**
-   * Resolves when the selected keys meet a condition. The watch begins with a snapshot, so that it also notices a
-   * restore that has removed a key.
-   */
-  async until(selector: KeySelector, isMet: (entries: readonly QueueEntry[]) => boolean): Promise<void> {
+  /** The watch begins with a snapshot, so that it also notices a restore that has removed the key. */
+  private async untilMissing(key: Key): Promise<void> {
     const { signal } = this.ending;
-    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, selector, {
-      snapshot: true,
-      signal,
-    });
-    const entries = new Map<string, QueueEntry>();
+    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, key, { snapshot: true, signal });
+    let exists = false;
     for await (const { events, isPartOfSnapshot } of watch.batches()) {
-      for (const event of events) {
-        if (event.type === 'reset') entries.clear();
-        else if (event.type === 'put') entries.set(idOf(event), event.current);
-        else entries.delete(idOf(event));
-      }
-      if (!isPartOfSnapshot && isMet([...entries.values()])) return;
+      for (const { type } of events) exists = type === 'put';
+      if (!isPartOfSnapshot && !exists) return;
     }
   }
 

@@ -13,7 +13,8 @@ import { knownOptions } from '../known-options.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import { Lock } from './lock.ts';
 import { type OwnedKey, OwnerQueue, type QueueOptions } from './owner-queue.ts';
-import { isQueueKey, readQueue, requireQueueName } from './queue-keys.ts';
+import { readQueue, requireQueueName } from './queue-keys.ts';
+import { QueueOrder } from './queue-order.ts';
 
 /** The leadership of this client in an election: a lock with a value that observers see. */
 export class Leadership<Value> extends Lock {
@@ -111,15 +112,16 @@ export class Election<Value> {
     const updates = mirror.updates();
     ending.onCancel(() => void updates.return());
     let reported: string | undefined;
+    const order = new QueueOrder<Value>(this.name);
     try {
+      // The first call of the subscriber has all existing keys.
+      mirror.subscribe((changes) => {
+        for (const change of changes) order.apply(change);
+      });
       for await (const _revision of updates) {
         // The next step of `updates` reports the end.
         if (mirror.signal.aborted) continue;
-        let leader: KeyValue<Value> | undefined;
-        for (const entry of mirror) {
-          if (!isQueueKey(this.name, entry)) continue;
-          if (leader === undefined || entry.createRevision < leader.createRevision) leader = entry;
-        }
+        const leader = order.first;
         // A restored cluster uses revisions again.
         const identity = `${leader?.modRevision} ${leader?.key}`;
         if (identity === reported) continue;

@@ -33,3 +33,17 @@ export function findBlockers(earlier: readonly QueueEntry[], ownLimit: number): 
   }
   return [];
 }
+
+/**
+ * Applies the same rule from the front of a queue.
+ * @param queue the keys, from the first to the last
+ * @returns the keys that the limits of the earlier keys admit, each after the number of earlier keys
+ */
+export function* placesAtFront(queue: Iterable<QueueEntry>): Generator<readonly [number, QueueEntry]> {
+  let [earlierKeys, limit] = [0, Number.POSITIVE_INFINITY];
+  for (const entry of queue) {
+    yield [earlierKeys++, entry];
+    limit = Math.min(limit, limitOf(entry));
+    if (earlierKeys >= limit) return;
+  }
+}

@@ -16,7 +16,8 @@ import { retryPause } from '../retry-pause.ts';
 import { BlockerWatches, keyWatchesMax } from './blocker-watches.ts';
 import { guardKey } from './guard-key.ts';
 import { encodeLimit, findBlockers, type QueueEntry } from './holder-limit.ts';
-import { isQueueKey, readQueue, requireQueueName } from './queue-keys.ts';
+import { readQueue, requireQueueName } from './queue-keys.ts';
+import type { Place, SharedQueue } from './shared-queue.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {
@@ -82,6 +83,8 @@ export class OwnerQueue {
   private readonly name: string;
   /** Names the key that the client waits for, for the message of a timeout. */
   private obstacle: string | undefined;
+  /** It is set while the call waits through the watch of the whole queue. */
+  private followed: SharedQueue | undefined;
 
   constructor(parts: ClientParts, namespace: Namespace, name: string) {
     requireQueueName(name);
@@ -145,7 +148,12 @@ export class OwnerQueue {
     try {
       // No other client uses this lease. So if the key exists, it comes from an earlier attempt of this call.
       const { createRevision } = await this.create(key, value, lease, end.signal);
-      await this.waitForTurn(key, createRevision, watches, waiting);
+      const place = { key, createRevision, limit: attempt.limit };
+      if (attempt.isTry) await this.readBlockers(place, waiting);
+      else
+        await this.parts.queues.use(this.parts, this.reader, this.name, (shared) =>
+          this.waitForTurn(place, shared, watches, waiting),
+        );
       const keys = [{ key, createRevision, lease }];
       if (excludesEtcd3)
         keys.push({ key: this.name, createRevision: await this.takeName(lease, watches, waiting), lease });
@@ -153,7 +161,7 @@ export class OwnerQueue {
         whenAborted(end.signal, reject);
         Promise.all(keys.map((one) => guardKey(this.parts, this.reader, one))).then(resolve, reject);
       });
-      if (!lease.isAlive) throw new LeaseLostError('the lease was lost while the client waited');
+      if (!lease.isAlive) throw lostPlaceError();
       const conditions = keys.map((one) => compare.createRevision(one.key, '=', one.createRevision));
       return { key, createRevision, lease, comparisons: compareRequests(this.reader.namespace, bytes, conditions) };
     } catch (error) {
@@ -169,6 +177,8 @@ export class OwnerQueue {
   }
 
   private timeoutError(): LockTimeoutError {
+    const holder = this.followed?.firstKey;
+    if (holder !== undefined) this.noteObstacle(holder);
     const reason = this.obstacle === undefined ? '' : `: ${this.obstacle}`;
     return new LockTimeoutError(`the client did not get ${JSON.stringify(this.name)} in the given time${reason}`);
   }
@@ -208,30 +218,44 @@ export class OwnerQueue {
     }
   }
 
-  private async waitForTurn(
-    key: string,
-    createRevision: number,
-    watches: BlockerWatches,
-    attempt: Attempt,
-  ): Promise<void> {
-    const { signal, limit, isTry } = attempt;
-    const { name, parts, reader } = this;
-    const queue = { prefix: `${name}/` };
-    const query = { name, ownKey: key, limit, order: 'descending', maxCreateRevision: createRevision - 1 } as const;
-    const isAdmitted = (entries: readonly QueueEntry[]) => {
-      const earlier = entries.filter((entry) => entry.createRevision < createRevision && isQueueKey(name, entry));
-      return findBlockers(earlier, limit).length === 0;
-    };
-    for (;;) {
-      const { own, entries } = await readQueue(parts, reader, query, { signal });
-      if (own?.createRevision !== createRevision)
-        throw new LeaseLostError('the lease was lost while the client waited');
-      const blockers = findBlockers(entries, limit);
-      const [previous] = blockers;
-      if (previous === undefined) return;
-      this.noteObstacle(previous.key);
-      if (isTry) throw this.timeoutError();
-      await (blockers.length <= keyWatchesMax ? watches.untilDelete(blockers) : watches.until(queue, isAdmitted));
+  /** The member goes through the whole queue for each read, so many calls of one client share a watch instead. */
+  private async waitForTurn(place: Place, shared: SharedQueue, watches: BlockerWatches, attempt: Attempt): Promise<void> {
+    for (let mustRead = shared.calls <= keyWatchesMax; ; mustRead = true) {
+      if (mustRead) {
+        const blockers = await this.readBlockers(place, attempt);
+        if (blockers.length === 0) return;
+        if (Math.max(blockers.length, shared.calls) <= keyWatchesMax) {
+          await watches.untilDelete(blockers);
+          continue;
+        }
+      }
+      this.followed = shared;
+      const turn = await shared.waitForTurn(place, attempt.signal).finally(() => {
+        this.followed = undefined;
+      });
+      if (turn === 'admitted') return;
+      if (turn === 'lost') throw lostPlaceError();
     }
   }
+
+  /** @throws LockTimeoutError if there are blockers, and the call must not wait */
+  private async readBlockers(
+    { key, createRevision, limit }: Place,
+    { signal, isTry }: Attempt,
+  ): Promise<readonly QueueEntry[]> {
+    const { name, parts, reader } = this;
+    const query = { name, ownKey: key, limit, order: 'descending', maxCreateRevision: createRevision - 1 } as const;
+    const { own, entries } = await readQueue(parts, reader, query, { signal });
+    if (own?.createRevision !== createRevision) throw lostPlaceError();
+    const blockers = findBlockers(entries, limit);
+    const [previous] = blockers;
+    if (previous === undefined) return blockers;
+    this.noteObstacle(previous.key);
+    if (isTry) throw this.timeoutError();
+    return blockers;
+  }
+}
+
+function lostPlaceError(): LeaseLostError {
+  return new LeaseLostError('the lease was lost while the client waited');
 }
