@@ -152,3 +152,11 @@ test('renewals leave a member that does not respond, and a new stream follows a 
   await members.advance(200);
   assert.equal(members.sent(LeaseKeepAlive).at(-1), 'b@3000');
 });
+
+test('a grant does not go through the revocations that are in progress', async (t) => {
+  const { members, leases, grant } = setUp();
+  members.handle(LeaseRevoke, () => undefined);
+  const { mock } = t.mock.method(leases, 'cleanUp');
+  for (let i = 0; i < 20; i++) track((await grant()).revoke());
+  assert.equal(mock.callCount(), 0);
+});

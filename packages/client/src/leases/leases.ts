@@ -38,10 +38,10 @@ export class Leases implements LeaseOwner {
   private readonly random: Random;
   private readonly caller: Caller;
   private readonly renewal: LeaseRenewal;
-  /**
-   * Leases that the client no longer renews and that may still exist. A new leader gives them their whole time again.
-   */
-  private readonly abandoned = new Map<bigint, 'revoking' | 'waiting'>();
+  /** The leases whose revocation is in progress. */
+  private readonly revoking = new Set<bigint>();
+  /** The leases whose revocation has failed in an outage. A new leader gives them their whole time again. */
+  private readonly unrevoked = new Set<bigint>();
   private readonly keptAfterLoss = new WeakSet<Lease>();
   /** The ends of the tasks that depend on a lease. */
   private readonly tasks = new WeakMap<Lease, Promise<void>>();
@@ -72,7 +72,7 @@ export class Leases implements LeaseOwner {
         this.cleanUp(id);
         throw new ClosedError();
       }
-      for (const old of this.abandoned.keys()) this.cleanUp(old);
+      for (const old of this.unrevoked) this.cleanUp(old);
       const lease = new Lease(this, id, ttl, startMs);
       // If the response took long, most of the time may be over already.
       if (lease.remainingMs * 2 >= ttl * 1000) {
@@ -120,15 +120,16 @@ export class Leases implements LeaseOwner {
     // The lease may come from another copy of this package.
     const own = typeof (lease as Lease).end === 'function' ? (lease as Lease) : this.renewal.find(id);
     if (own === undefined) return await this.sendRevoke(id, options);
-    this.abandoned.set(id, 'revoking');
+    this.unrevoked.delete(id);
+    this.revoking.add(id);
     this.renewal.remove(own);
     own.end('the lease was revoked');
     try {
       // The signal of the lease itself is aborted now, and must not cancel its revocation.
       await this.sendRevoke(id, options?.signal === own.signal ? { ...options, signal: undefined } : options);
-      this.abandoned.delete(id);
+      this.revoking.delete(id);
     } catch (error) {
-      this.abandoned.delete(id);
+      this.revoking.delete(id);
       if (isOutage(error) || options.signal?.aborted) this.cleanUp(id);
       throw error;
     }
@@ -155,12 +156,15 @@ export class Leases implements LeaseOwner {
 
   /** @internal Revokes a lease in the background. The result never rejects. */
   async cleanUp(id: bigint): Promise<void> {
-    if (this.abandoned.get(id) === 'revoking') return;
-    this.abandoned.set(id, 'revoking');
-    await this.sendRevoke(id, { timeoutMs: cleanUpMs }).then(
-      () => this.abandoned.delete(id),
-      (error: unknown) => (isOutage(error) ? this.abandoned.set(id, 'waiting') : this.abandoned.delete(id)),
-    );
+    if (this.revoking.has(id)) return;
+    this.unrevoked.delete(id);
+    this.revoking.add(id);
+    try {
+      await this.sendRevoke(id, { timeoutMs: cleanUpMs });
+    } catch (error) {
+      if (isOutage(error)) this.unrevoked.add(id);
+    }
+    this.revoking.delete(id);
   }
 
   private async sendRevoke(id: bigint, options: CallOptions): Promise<void> {
@@ -205,7 +209,7 @@ export class Leases implements LeaseOwner {
   async close(timeoutMs: number, earlierCalls?: Promise<void>): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled([
-      ...[...this.abandoned.keys()].map((id) => this.revoke(id, { timeoutMs })),
+      ...[...this.revoking, ...this.unrevoked].map((id) => this.revoke(id, { timeoutMs })),
       ...this.renewal.leases.map(async (lease) => {
         await earlierCalls;
         await this.closeLease(lease, timeoutMs);

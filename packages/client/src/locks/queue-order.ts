@@ -1,9 +1,7 @@
 import type { KeyValue } from '../keys/key-value.ts';
-import { SortedEntries } from '../mirror/sorted-entries.ts';
+import { SortedEntries, sortableRevision } from '../mirror/sorted-entries.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { isQueueKey } from './queue-keys.ts';
-
-const revisionDigitsMax = String(Number.MAX_SAFE_INTEGER).length;
 
 /** Keeps the keys of a lock or an election in the order of their create revisions, and ignores all other keys. */
 export class QueueOrder<Value> implements Iterable<KeyValue<Value>> {
@@ -41,5 +39,5 @@ export class QueueOrder<Value> implements Iterable<KeyValue<Value>> {
 }
 
 function rankOf({ createRevision, key }: KeyValue<unknown>): string {
-  return String(createRevision).padStart(revisionDigitsMax, '0') + key;
+  return sortableRevision(createRevision) + key;
 }

@@ -5,6 +5,7 @@ import { services } from '@quorate/api';
 import type { KeySelector } from '../key-selector.ts';
 import { lost, statusOf, track } from '../testing/scripted-members.ts';
 import { ScriptedStore } from '../testing/scripted-store.ts';
+import { WatchMultiplexer } from '../watch/watch-multiplexer.ts';
 import type { MirrorOptions } from './mirror.ts';
 
 const { Range } = services.KV.methods;
@@ -150,4 +151,17 @@ test('`updates` yields once for several changes, and ends with its loop or with 
   assert.deepEqual([waiting.value?.done, otherWaiting.state], [true, 'pending']);
   assert.deepEqual([await store.leftovers(), otherWaiting.value?.done], [0, true]);
   assert.deepEqual([mirror.signal.aborted, getEventListeners(signal, 'abort')], [true, []]);
+});
+
+test('a change wakes only the calls of waitFor that wait for its revision', async (t) => {
+  const { store, mirror } = await setUp();
+  const waits = Array.from({ length: 50 }, (_, i) => track(mirror.waitFor(store.revision + 1 + i)));
+  const { mock } = t.mock.method(WatchMultiplexer.prototype, 'requestProgress');
+  for (const wait of waits) {
+    assert.equal(wait.state, 'pending');
+    store.put('m/a');
+    await store.advance();
+    assert.equal(wait.state, 'resolved');
+  }
+  assert.equal(mock.callCount(), 0);
 });

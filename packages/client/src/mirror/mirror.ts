@@ -19,7 +19,7 @@ import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch, type WatchBatch } from '../watch/watch.ts';
 import { type MirroredValues, mirroredValues } from './mirrored-values.ts';
-import { SortedEntries } from './sorted-entries.ts';
+import { SortedEntries, sortableRevision } from './sorted-entries.ts';
 
 /** The options of `mirror`. */
 export interface MirrorOptions {
@@ -75,7 +75,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   private hasFailed = false;
   /** The number of iterations of `updates` that wait for a change. They receive a failure. */
   private waitingIterations = 0;
-  private readonly batchListeners = new Set<() => void>();
+  /** Wakes the calls of `waitFor`. A key is the awaited revision and a serial number. */
+  private readonly revisionWaiters = new SortedEntries<() => void>();
+  private waits = 0;
   /** Resolves when the mirror has all keys for the first time. */
   readonly ready: Promise<void>;
 
@@ -261,7 +263,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
         throw new UnavailableError(`the mirror has not reached revision ${revision} within ${timeoutMs} ms`);
       }
       const before = this.appliedRevision;
-      await this.nextBatch(Math.min(confirmMs, leftMs), signal);
+      await this.untilRevision(revision, Math.min(confirmMs, leftMs), signal);
       if (signal?.aborted) throw signal.reason;
       if (this.signal.aborted) throw this.signal.reason;
       if (this.appliedRevision >= revision || this.loading !== undefined || this.watch.isInterrupted) continue;
@@ -282,15 +284,16 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       : this.isReplaced;
   }
 
-  /** Resolves after the next batch, and at the latest after `timeoutMs`. */
-  private async nextBatch(timeoutMs: number, signal: CancelSignal | undefined): Promise<void> {
+  /** Resolves after the next batch that reaches the revision, and at the latest after `timeoutMs`. */
+  private async untilRevision(revision: number, timeoutMs: number, signal: CancelSignal | undefined): Promise<void> {
+    const key = `${sortableRevision(revision)} ${this.waits++}`;
     const stops: (() => void)[] = [];
     await new Promise<void>((resolve) => {
       const timer = this.parts.clock.setTimer(timeoutMs, resolve);
-      this.batchListeners.add(resolve);
+      this.revisionWaiters.set(key, resolve);
       stops.push(
         () => timer.cancel(),
-        () => this.batchListeners.delete(resolve),
+        () => this.revisionWaiters.delete(key),
         whenAborted(signal, () => resolve()),
         whenAborted(this.signal, () => resolve()),
       );
@@ -340,7 +343,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       this.appliedRevision = revision;
     }
     this.appliedRevision = Math.max(this.appliedRevision, revision);
-    for (const listener of [...this.batchListeners]) listener();
+    for (const wake of this.revisionWaiters.range('', sortableRevision(this.appliedRevision + 1))) wake();
     if (changes.length === 0) return;
     for (const [listener, readsChanges] of [...this.listeners]) {
       if (this.signal.aborted || !this.listeners.has(listener)) continue;

@@ -2,6 +2,11 @@ import { lowerBound } from '@quorate/base';
 
 const chunkLengthMax = 512;
 
+const digitsMax = String(Number.MAX_SAFE_INTEGER).length;
+
+/** Returns a text that has the order of the revisions. */
+export const sortableRevision = (revision: number): string => String(revision).padStart(digitsMax, '0');
+
 interface Chunk<Entry> {
   readonly keys: string[];
   readonly entries: Entry[];
