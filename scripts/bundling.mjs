@@ -216,7 +216,9 @@ async function bundleWithPositions(folder, { plugins = [], ...options }, importe
   const withoutComments = (/** @type {string} */ code) =>
     code
       .replace(/^\/\/ (.+)$/gm, (line, name) => (Object.hasOwn(metafile.inputs, name) ? '' : line))
-      .replace(/^ +\/\*\* [^*@\n]+ \*\/$/gm, '');
+      .replace(/^ +\/\*\*(?: [^*\n]+|(?:\n +\*(?!\/).*)+\n *) \*\/$/gm, (comment) =>
+        /@(license|preserve|__)/.test(comment) ? comment : comment.replace(/.+/g, ''),
+      );
   const texts = new Map(outputFiles.map(({ path, text }) => [path, text]));
   for (const [path, text] of texts) {
     if (path.endsWith('.map')) continue;

@@ -5,6 +5,7 @@ import { bundleCommonJs, bundleQuickFiles, bundleWithCommand, replaceFile } from
 import { root } from '../checkout.mjs';
 import { bundlePage, pages } from '../web-pages.mjs';
 import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
+import { directImports } from './direct-imports.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { compileDeclarations, declarationsOf, modules } from './modules.mjs';
@@ -21,7 +22,7 @@ export async function buildPackage(dist) {
     main: 'packages/cli/src/main.ts',
     'member-worker': 'packages/server/src/start/worker/member-worker.ts',
   };
-  const { files, inputs } = await bundleWithCommand(dist, entryPoints, [embeddedPages, textCodecs]);
+  const { files, inputs } = await bundleWithCommand(dist, entryPoints, [embeddedPages, textCodecs, directImports('client')]);
   for (const [path, contents] of files) write(path, contents);
   for (const [path, text] of collectDeclarations(Object.values(modules).map(declarationsOf))) write(path, text);
   // Node.js loads modules from CommonJS too, but Jest does not.

@@ -15,6 +15,12 @@ import { tryTutorial } from './tutorial.mjs';
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
 const installedBytesMax = 28_500_000;
 const clientBytesMax = 2_260_000;
+/** The time of an import varies too much for a limit. It depends on the code, and on the modules of Node.js. */
+const clientImport = {
+  bytesMax: 1_030_000,
+  filesMax: 20,
+  builtins: ['async_hooks', 'crypto', 'dns', 'fs', 'net', 'perf_hooks', 'timers', 'vm'],
+};
 
 /**
  * @param {string} folder
@@ -35,6 +41,18 @@ async function checkLinks(modules) {
   const names = ['quorate', ...libraries.map((name) => `@quorate/${name}`)];
   const broken = names.flatMap((name) => brokenLinks(join(modules, name)).map((problem) => `${name}/${problem}`));
   if (broken.length > 0) throw new Error(broken.join('\n'));
+}
+
+/** @param {string} name @param {string} report the output of `import-cost.mjs` */
+function checkImport(name, report) {
+  /** @type {{ ms: number, files: number, bytes: number, builtins: string[] }} */
+  const { ms, files, bytes, builtins } = JSON.parse(report);
+  const { bytesMax, filesMax } = clientImport;
+  console.log(`                ${ms} ms without the start of Node.js, ${files} files, ${bytes} bytes`);
+  if (bytes > bytesMax || files > filesMax)
+    throw new Error(`${name} loads more than ${bytesMax} bytes or ${filesMax} files`);
+  const others = builtins.filter((builtin) => !clientImport.builtins.includes(builtin));
+  if (others.length > 0) throw new Error(`${name} loads further modules of Node.js: ${others.join(', ')}`);
 }
 
 /** Reports a step that has just begun. @template T @param {string} what @param {Promise<T>} work */
@@ -72,8 +90,8 @@ export async function tryPackages(tarballs, hasRunners) {
   const client = sizeOf(join(folder, 'node_modules', '@quorate', 'client'));
   console.log(`                ${(client.bytes / 1e6).toFixed(1)} MB of them for the client`);
   if (client.bytes > clientBytesMax) throw new Error(`the client takes more than ${clientBytesMax} bytes`);
-  const importMs = await step('import of the client', node('import-time.mjs'));
-  console.log(`                ${importMs.trim()} ms without the start of Node.js`);
+  for (const name of ['@quorate/client', 'quorate/client'])
+    checkImport(name, await step(`import of ${name}`, node('import-cost.mjs', name)));
   await step('npx quorate --version', npx('quorate', '--version'));
   const dist = join(folder, 'node_modules', 'quorate', 'dist');
   await step('the AWS SDK', tryAwsSdk(folder, [process.execPath, join(dist, 'bin', 'quorate.cjs')]));

@@ -86,7 +86,8 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax, lookup }: C
   const clock = new NodeClock();
   const random = new NodeRandom();
   const attempts = new Map<string, number>();
-  let secure = tlsOptions(tls);
+  // Invalid settings fail at once. Without settings, only an endpoint with `https` loads the code for TLS.
+  let secure = tls === undefined ? {} : tlsOptions(tls);
   const readAgain = () => {
     try {
       secure = tlsOptions(tls);

@@ -1,10 +1,11 @@
-import tls, { type ConnectionOptions, createSecureContext, type SecureContextOptions } from 'node:tls';
+import type { ConnectionOptions, SecureContextOptions } from 'node:tls';
+import { nodeTls } from './node-tls.ts';
 
 /**
  * Returns the options with which OpenSSL accepts RSA keys from 1024 bits on, as etcd does. That is the security level
  * 1, the default before OpenSSL 3.2. A level in the cipher list of Node.js has priority.
  */
-export function securityLevelOptions(ciphers = tls.DEFAULT_CIPHERS): Pick<ConnectionOptions, 'ciphers' | 'minDHSize'> {
+export function securityLevelOptions(ciphers = nodeTls().DEFAULT_CIPHERS): Pick<ConnectionOptions, 'ciphers' | 'minDHSize'> {
   const [major = 0, minor = 0] = (process.versions.openssl ?? '').split('.').map(Number);
   const isDefault = major < 3 || (major === 3 && minor < 2);
   // Node.js rejects a level in a list that has only suites of TLS 1.3.
@@ -32,13 +33,14 @@ const strongSignatures = [
  * @throws OpenSSL's error if the options are invalid at every level
  */
 export function allowWeakOwnCertificate(options: SecureContextOptions): SecureContextOptions {
+  const { createSecureContext, DEFAULT_CIPHERS } = nodeTls();
   try {
     createSecureContext(options);
     return options;
   } catch (error) {
     if (!weakCodes.has((error as NodeJS.ErrnoException).code)) throw error;
   }
-  const ciphers = `${options.ciphers ?? tls.DEFAULT_CIPHERS}:@SECLEVEL=0`;
+  const ciphers = `${options.ciphers ?? DEFAULT_CIPHERS}:@SECLEVEL=0`;
   const lowered = { ...options, ciphers, sigalgs: strongSignatures };
   createSecureContext(lowered);
   return lowered;

@@ -1,16 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
-import {
-  type ConnectionOptions,
-  checkServerIdentity,
-  type DetailedPeerCertificate,
-  type PeerCertificate,
-  type SecureContextOptions,
-} from 'node:tls';
+import type { ConnectionOptions, DetailedPeerCertificate, PeerCertificate, SecureContextOptions } from 'node:tls';
 import { attempt } from '@quorate/base';
 import { pem } from './certificate-writer.ts';
 import { type AnchorProblem, chainProblem } from './chain-rules.ts';
 import { isValidFor } from './client-certificate.ts';
 import { objectId, sequence } from './der.ts';
+import { nodeTls } from './node-tls.ts';
 import { ParsedCertificate, type Role, usageIds } from './parsed-certificate.ts';
 import { isCertificate, type PemBlock, readPem } from './pem.ts';
 import { securityLevelOptions } from './security-level.ts';
@@ -103,7 +98,7 @@ function nameProblem(host: string, certificate: PeerCertificate): Error | undefi
   if (isValidFor({ subjectAltName: certificate.subjectaltname }, host)) return undefined;
   const reason = `${host} matches no alternative name. The common name and partial wildcards do not count`;
   const error = new Error(`Hostname/IP does not match certificate's altnames: ${reason}`);
-  return checkServerIdentity(host, certificate) ?? Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+  return nodeTls().checkServerIdentity(host, certificate) ?? Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
 }
 
 /** Returns a certificate and its issuers in DER. A root is its own issuer. */

@@ -1,5 +1,5 @@
 import { createConnection, type LookupFunction, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { type Clock, connectionReasonOf, type Logger, type Random } from '@quorate/base';
 import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSettings } from '@quorate/transport';
 import { gunzip } from './gunzip.ts';
@@ -64,6 +64,8 @@ function connect(
     socket.on('error', onError);
     return socket;
   }
+  // A program without TLS does not load the module, which takes a quarter of the time of importing the client.
+  const { connect: connectTls } = process.getBuiltinModule('node:tls');
   const socket = connectTls({ ...target, ALPNProtocols: ['h2'], ...serverName(target), ...tls });
   socket.once('secureConnect', () => {
     if (socket.alpnProtocol === 'h2') {

@@ -1,8 +1,9 @@
-import { gunzipSync } from 'node:zlib';
 import type { Decompress } from '@quorate/transport';
 
 /** Decompresses gzip with zlib. The result never exceeds `bytesMax`. */
 export const gunzip: Decompress = (bytes, bytesMax) => {
+  // Few peers compress their messages, so a program does not load zlib at its start.
+  const { gunzipSync } = process.getBuiltinModule('node:zlib');
   try {
     return gunzipSync(bytes, { maxOutputLength: Math.max(bytesMax, 1) });
   } catch (error) {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { addressText, connectionReasonOf } from '@quorate/base';
 import { tryWriteChunks } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
@@ -26,9 +26,12 @@ function peerCertificate(socket: TLSSocket): PeerCertificate | null {
   };
 }
 
+/** Unlike `instanceof`, this check does not make a program without TLS load `node:tls`. */
+const isTlsSocket = (socket: Socket): socket is TLSSocket => 'encrypted' in socket && socket.encrypted === true;
+
 /** Returns the other end of a connected socket. */
 export function peerOfSocket(socket: Socket): Peer {
-  const secure = socket instanceof TLSSocket;
+  const secure = isTlsSocket(socket);
   return {
     address: addressOrUnix(socket.remoteAddress, socket.remotePort),
     localAddress: addressOrUnix(socket.localAddress, socket.localPort),
