@@ -22,7 +22,22 @@ export const namesOf = (value: unknown): string[] =>
 export const partAt = (value: unknown, path: Path): unknown => path.reduce(fieldOf, value);
 export const setAt = (value: unknown, path: Path, part: unknown): boolean =>
   Reflect.set(partAt(value, path.slice(0, -1)) as Fields, path.at(-1) as string, part);
-export const startsWith = (path: Path, start: Path): boolean => start.every((name, i) => name === path[i]);
+
+/** Returns a text for each beginning of a path, from the empty one to the whole path. */
+const beginningsOf = (path: Path): string[] =>
+  Array.from({ length: path.length + 1 }, (_, length) => JSON.stringify(path.slice(0, length)));
+
+/** Returns a function that tells whether a path is one of these paths, or lies within one of them. */
+export function isWithinAny(starts: readonly Path[]): (path: Path) => boolean {
+  const texts = new Set(starts.map((start) => JSON.stringify(start)));
+  return (path) => beginningsOf(path).some((text) => texts.has(text));
+}
+
+/** Returns a function that tells whether a path is one of these paths, or contains one of them. */
+export function containsAny(paths: readonly Path[]): (start: Path) => boolean {
+  const texts = new Set(paths.flatMap(beginningsOf));
+  return (start) => texts.has(JSON.stringify(start));
+}
 
 /** Returns a text that is equal for values with equal content, whatever the order of their fields. */
 export function fingerprint(value: unknown): string {

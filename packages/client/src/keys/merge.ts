@@ -1,6 +1,6 @@
 // Applies the result of an update's function to the stored form.
 import { InvalidValueError } from '../errors.ts';
-import { type Fields, fieldOf, fingerprint, hasFields, isSame, namesOf, type Path } from './fingerprint.ts';
+import { type Fields, fieldOf, fingerprint, hasFields, namesOf, type Path } from './fingerprint.ts';
 import { type Origin, withParts } from './origins.ts';
 
 export const advice = '; use a loose schema that converts no values, or updateStored';
@@ -66,10 +66,14 @@ function matchItems(items: readonly unknown[], olds: readonly Origin[], path: Pa
   const hides = (one: Origin) => withParts(one).some(({ hidesData }) => hidesData);
   // A changed copy of a gone item may equal another item by chance.
   const isAnyGone = free.values().some((gone) => gone.some(hides));
+  const goneForms = new Map<string, Set<string>>();
+  for (const [print, gone] of free) goneForms.set(print, new Set(gone.map(({ stored }) => fingerprint(stored))));
+  const hasGoneTwin = ({ print, stored }: Origin): boolean => {
+    const forms = goneForms.get(print) ?? new Set();
+    return forms.size > 1 || (forms.size === 1 && !forms.has(fingerprint(stored)));
+  };
   const isInDoubt = (copy: Origin) =>
-    (isReordered && hides(copy)) ||
-    (isAnyGone && copy.parts !== undefined) ||
-    free.get(copy.print)?.some(({ stored }) => !isSame(stored, copy.stored));
+    (isReordered && hides(copy)) || (isAnyGone && copy.parts !== undefined) || hasGoneTwin(copy);
   if (!found.some((one) => !kept.has(one.value) && isInDoubt(one))) return matches;
   throw refusal(path, 'has items with hidden data, and their copies do not show which item is which');
 }

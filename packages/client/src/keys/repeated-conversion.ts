@@ -2,7 +2,7 @@
 // the difference matters.
 import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { differences, type Fields, isSame, type Path, partAt, setAt, startsWith } from './fingerprint.ts';
+import { differences, type Fields, isSame, isWithinAny, type Path, partAt, setAt } from './fingerprint.ts';
 import { parseJson, stringifyJson } from './json-text.ts';
 import { pathOf, readWith, type StandardSchema, validate } from './schema.ts';
 
@@ -33,7 +33,7 @@ function findRepeatedConversion(schema: StandardSchema<unknown>, value: unknown,
   if (again === undefined || again.issues !== undefined) {
     const rejected = again === undefined ? [[]] : Array.from(again.issues, pathOf);
     // The schema may accept other outputs: for integer cents it rejects 0.15, but not 15.
-    if (!retyped.some((path) => rejected.some((start) => startsWith(path, start)))) return alike[0];
+    if (!retyped.some(isWithinAny(rejected))) return alike[0];
     // A part with a type that the schema never returns is an input. The program may have converted only that part back.
     return alike.find((path) => !convertsOnce(schema, source, read, path)) ?? findScaled(schema, source, numbers);
   }

@@ -1,6 +1,6 @@
 // The rule of `update` with a schema: a read returns what the function has returned, or the update throws.
 import { attempt } from '@quorate/base';
-import { differences, fingerprint, isSame, type Path, partAt, setAt, startsWith } from './fingerprint.ts';
+import { containsAny, differences, fingerprint, isSame, isWithinAny, type Path, partAt, setAt } from './fingerprint.ts';
 import { parseJson, stringifyJson } from './json-text.ts';
 import { advice, merge, refusal } from './merge.ts';
 import { trace, withParts } from './origins.ts';
@@ -33,7 +33,8 @@ function settle(schema: StandardSchema<unknown>, result: unknown, { form, omitte
   let source = fill([]);
   for (let problem = findProblem(schema, result, source); problem; problem = findProblem(schema, result, source)) {
     const { paths, error } = problem;
-    const needed = missing().filter((path) => paths.some((one) => startsWith(one, path) || startsWith(path, one)));
+    const [containsProblem, isWithinProblem] = [containsAny(paths), isWithinAny(paths)];
+    const needed = missing().filter((path) => containsProblem(path) || isWithinProblem(path));
     if (needed.length === 0) throw error;
     source = fill(needed);
   }
@@ -57,7 +58,8 @@ function findRevealed(schema: StandardSchema<unknown>, result: unknown, source: 
   if (added.length === 0) return [];
   const bare = parseJson(source);
   const unknown = differences(bare, result).filter((path) => partAt(result, path) === undefined);
-  for (const path of unknown) if (added.some((one) => startsWith(one, path.slice(0, -1)))) setAt(bare, path, undefined);
+  const containsAdded = containsAny(added);
+  for (const path of unknown) if (containsAdded(path.slice(0, -1))) setAt(bare, path, undefined);
   const [defaults, again] = [attempt(() => readWith(schema, stringifyJson(bare, true))), readWith(schema, source)];
   const agrees = (other: unknown, path: Path) => isSame(partAt(other, path), partAt(read, path));
   // A default may differ between two reads, as a random id does.

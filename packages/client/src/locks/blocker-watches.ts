@@ -31,8 +31,7 @@ export class BlockerWatches {
       keys.map((name) => {
         const id = idOf(name);
         const deleted =
-          this.deletes.get(id) ??
-          this.untilMissing(name.keyBytes ?? name.key).then(() => this.deletes.delete(id));
+          this.deletes.get(id) ?? this.untilMissing(name.keyBytes ?? name.key).then(() => this.deletes.delete(id));
         this.deletes.set(id, deleted);
         return deleted;
       }),
@@ -42,7 +41,10 @@ export class BlockerWatches {
   /** The watch begins with a snapshot, so that it also notices a restore that has removed the key. */
   private async untilMissing(key: Key): Promise<void> {
     const { signal } = this.ending;
-    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, key, { snapshot: true, signal });
+    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, key, {
+      snapshot: true,
+      signal,
+    });
     let exists = false;
     for await (const { events, isPartOfSnapshot } of watch.batches()) {
       for (const { type } of events) exists = type === 'put';

@@ -219,7 +219,12 @@ export class OwnerQueue {
   }
 
   /** The member goes through the whole queue for each read, so many calls of one client share a watch instead. */
-  private async waitForTurn(place: Place, shared: SharedQueue, watches: BlockerWatches, attempt: Attempt): Promise<void> {
+  private async waitForTurn(
+    place: Place,
+    shared: SharedQueue,
+    watches: BlockerWatches,
+    attempt: Attempt,
+  ): Promise<void> {
     for (let mustRead = shared.calls <= keyWatchesMax; ; mustRead = true) {
       if (mustRead) {
         const blockers = await this.readBlockers(place, attempt);

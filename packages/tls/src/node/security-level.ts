@@ -5,7 +5,9 @@ import { nodeTls } from './node-tls.ts';
  * Returns the options with which OpenSSL accepts RSA keys from 1024 bits on, as etcd does. That is the security level
  * 1, the default before OpenSSL 3.2. A level in the cipher list of Node.js has priority.
  */
-export function securityLevelOptions(ciphers = nodeTls().DEFAULT_CIPHERS): Pick<ConnectionOptions, 'ciphers' | 'minDHSize'> {
+export function securityLevelOptions(
+  ciphers = nodeTls().DEFAULT_CIPHERS,
+): Pick<ConnectionOptions, 'ciphers' | 'minDHSize'> {
   const [major = 0, minor = 0] = (process.versions.openssl ?? '').split('.').map(Number);
   const isDefault = major < 3 || (major === 3 && minor < 2);
   // Node.js rejects a level in a list that has only suites of TLS 1.3.

@@ -98,7 +98,9 @@ function nameProblem(host: string, certificate: PeerCertificate): Error | undefi
   if (isValidFor({ subjectAltName: certificate.subjectaltname }, host)) return undefined;
   const reason = `${host} matches no alternative name. The common name and partial wildcards do not count`;
   const error = new Error(`Hostname/IP does not match certificate's altnames: ${reason}`);
-  return nodeTls().checkServerIdentity(host, certificate) ?? Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+  return (
+    nodeTls().checkServerIdentity(host, certificate) ?? Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
+  );
 }
 
 /** Returns a certificate and its issuers in DER. A root is its own issuer. */
