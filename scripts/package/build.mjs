@@ -22,7 +22,11 @@ export async function buildPackage(dist) {
     main: 'packages/cli/src/main.ts',
     'member-worker': 'packages/server/src/start/worker/member-worker.ts',
   };
-  const { files, inputs } = await bundleWithCommand(dist, entryPoints, [embeddedPages, textCodecs, directImports('client')]);
+  const { files, inputs } = await bundleWithCommand(dist, entryPoints, [
+    embeddedPages,
+    textCodecs,
+    directImports('client'),
+  ]);
   for (const [path, contents] of files) write(path, contents);
   for (const [path, text] of collectDeclarations(Object.values(modules).map(declarationsOf))) write(path, text);
   // Node.js loads modules from CommonJS too, but Jest does not.

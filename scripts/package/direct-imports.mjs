@@ -29,7 +29,8 @@ function originsOf(index) {
     if (namespace !== undefined) origins.set(namespace, { path, isNamespace: true });
     else {
       const declared = () => [...readFileSync(path, 'utf8').matchAll(declaration)].map(([, name]) => name);
-      for (const name of list === undefined ? declared() : itemsOf(list)) origins.set(name, { path, isNamespace: false });
+      for (const name of list === undefined ? declared() : itemsOf(list))
+        origins.set(name, { path, isNamespace: false });
     }
   }
   return origins;

@@ -1,16 +1,17 @@
-import { connect } from '@quorate/client';
+import { administrationRows } from './client-administration-rows.ts';
+import { keyRows } from './client-key-rows.ts';
+import { leaseRows } from './client-lease-rows.ts';
+import { lockRows } from './client-lock-rows.ts';
+import { toRow } from './client-row.ts';
+import { transactionRows } from './client-transaction-rows.ts';
+import { watchRows } from './client-watch-rows.ts';
 import type { Row } from './row.ts';
-import { repeat } from './scene.ts';
 
 export const clientRows: readonly Row[] = [
-  {
-    name: 'client: put',
-    covers: ['put'],
-    subject: 'client',
-    size: 100,
-    setUp(scene) {
-      const client = scene.cleanup.add(connect(scene.server.url));
-      return { run: () => repeat(scene.size, (i) => client.put(scene.keyText(i), scene.valueText())) };
-    },
-  },
-];
+  ...keyRows,
+  ...transactionRows,
+  ...watchRows,
+  ...leaseRows,
+  ...lockRows,
+  ...administrationRows,
+].map(toRow);
