@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { services } from '@quorate/api';
 import { connect } from '@quorate/client';
 import { burst, type ClientRow, connectTo, methodsOf } from './client-row.ts';
-import { repeat } from './scene.ts';
+import { repeat, type Scene } from './scene.ts';
 
 const { Range } = services.KV.methods;
 const { Snapshot } = services.Maintenance.methods;
@@ -22,6 +24,14 @@ const databaseRow = (
     return { run: () => run(client, scene) };
   },
 });
+
+/** Returns a new URL for a member that never starts. Its port closes each connection until the scene ends. */
+async function absentPeer({ cleanup }: Scene): Promise<string> {
+  const listener = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  cleanup.add(listener, () => void listener.close());
+  await once(listener, 'listening');
+  return `http://127.0.0.1:${(listener.address() as AddressInfo).port}`;
+}
 
 export const administrationRows: readonly ClientRow[] = [
   {
@@ -43,12 +53,21 @@ export const administrationRows: readonly ClientRow[] = [
     name: 'move more watches to a new connection',
     covers: ['Client.avoidEndpoint'],
     size: 100,
-    async setUp(client, scene) {
+    setUp(first, scene) {
+      const { url, port } = scene.server;
       const key = scene.keyText(0);
-      const watches = await burst(scene.size, async () => client.watch(key)[Symbol.asyncIterator]());
+      let client = first;
+      let watches: AsyncIterator<unknown>[] = [];
       const change = () => Promise.all([client.put(key, scene.valueText()), ...watches.map((watch) => watch.next())]);
-      await change();
       return {
+        // A client moves at once only to an endpoint that it has not avoided before.
+        async prepare() {
+          await client.close();
+          client = scene.cleanup.add(connectTo(scene));
+          client.setEndpoints([url, `127.0.0.1:${port}`]);
+          watches = await burst(scene.size, async () => client.watch(key)[Symbol.asyncIterator]());
+          await change();
+        },
         async run() {
           client.avoidEndpoint('the sweep moves the watches');
           await change();
@@ -109,16 +128,22 @@ export const administrationRows: readonly ClientRow[] = [
     covers: methodsOf('ClusterCalls', 'members', 'add', 'update', 'promote', 'remove'),
     size: 1,
     setUp({ cluster }, scene) {
-      // The learner never starts, and its URLs are those of the member's own client port.
-      const urls = [scene.server.url];
-      async function change(): Promise<void> {
+      let peerUrls: string[] = [];
+      async function change(i: number): Promise<void> {
+        const urls = peerUrls.slice(i, i + 1);
         const { id } = await cluster.add(urls, { isLearner: true });
         await cluster.update(id, urls);
         await assert.rejects(cluster.promote(id));
         assert.equal((await cluster.members()).length, 2);
         await cluster.remove(id);
       }
-      return { run: () => repeat(scene.size, change, 1) };
+      return {
+        // The id of a member follows from its URLs and the current second, and a removed id cannot join again.
+        async prepare() {
+          peerUrls = await burst(scene.size, () => absentPeer(scene));
+        },
+        run: () => repeat(scene.size, change, 1),
+      };
     },
   },
   {

@@ -5,7 +5,9 @@ import { repeat } from './scene.ts';
 
 const ttlSeconds = 600;
 
-/** Holds a lock until `count` further keys are in its queue, so that the length of the queue is the same in each run. */
+/**
+ * Holds a lock until `count` further keys are in its queue, so that the length of the queue is the same in each run.
+ */
 async function withFullQueue(client: Client, name: string, count: number, join: () => Promise<unknown>): Promise<void> {
   const lock = await client.lock(name, { ttlSeconds });
   const arrivals = client.watch({ prefix: `${name}/` });

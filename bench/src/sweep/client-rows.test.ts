@@ -10,8 +10,9 @@ const reference = readFileSync(new URL('../../../docs/reference/api/client.md', 
 function publicCalls(): string[] {
   const exported = reference.slice(0, reference.indexOf('\n## Types'));
   const functions = Array.from(exported.matchAll(/^function (\w+)/gm), ([, name = '']) => name);
-  const methods = [...exported.matchAll(/^(?:class|const) (\w+).*\{\n([\s\S]*?)^\}/gm)].flatMap(([, owner, body = '']) =>
-    Array.from(body.matchAll(/^ {2}(?:readonly )?([\w.[\]]+)(?:: )?[(<]/gm), ([, name]) => `${owner}.${name}`),
+  const methods = [...exported.matchAll(/^(?:class|const) (\w+).*\{\n([\s\S]*?)^\}/gm)].flatMap(
+    ([, owner, body = '']) =>
+      Array.from(body.matchAll(/^ {2}(?:readonly )?([\w.[\]]+)(?:: )?[(<]/gm), ([, name]) => `${owner}.${name}`),
   );
   return [...new Set([...functions, ...methods])];
 }
