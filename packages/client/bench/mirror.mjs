@@ -1,6 +1,6 @@
 // Measures the sorted map of a mirror:
 // `node packages/client/bench/mirror.mjs [KEYS]`, after a build.
-import { SortedEntries } from '../dist/mirror/sorted-entries.js';
+import { SortedEntries } from '../dist/keys/sorted-entries.js';
 
 const count = Number(process.argv[2] ?? 1_000_000);
 /** @type {SortedEntries<number>} */

@@ -1,6 +1,6 @@
 import type { UpdateTurns } from './keys/update-turns.ts';
 import type { Leases } from './leases/leases.ts';
-import type { SharedQueues } from './locks/shared-queue.ts';
+import type { SharedQueues } from './queues/shared-queue.ts';
 import type { Warnings } from './warnings.ts';
 import type { WatchParts } from './watch/watch-parts.ts';
 

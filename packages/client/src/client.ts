@@ -27,7 +27,7 @@ import { UpdateTurns } from './keys/update-turns.ts';
 import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
-import { SharedQueues } from './locks/shared-queue.ts';
+import { SharedQueues } from './queues/shared-queue.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';

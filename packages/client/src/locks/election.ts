@@ -11,10 +11,10 @@ import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import { knownOptions } from '../known-options.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
+import { QueueOrder } from '../queues/queue-order.ts';
 import { Lock } from './lock.ts';
 import { type OwnedKey, OwnerQueue, type QueueOptions } from './owner-queue.ts';
 import { readQueue, requireQueueName } from './queue-keys.ts';
-import { QueueOrder } from './queue-order.ts';
 
 /** The leadership of this client in an election: a lock with a value that observers see. */
 export class Leadership<Value> extends Lock {

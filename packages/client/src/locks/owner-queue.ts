@@ -12,12 +12,12 @@ import type { Namespace } from '../keys/namespace.ts';
 import { quoteKey } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
+import { encodeLimit, findBlockers, type QueueEntry } from '../queues/holder-limit.ts';
+import type { Place, SharedQueue } from '../queues/shared-queue.ts';
 import { retryPause } from '../retry-pause.ts';
 import { BlockerWatches, keyWatchesMax } from './blocker-watches.ts';
 import { guardKey } from './guard-key.ts';
-import { encodeLimit, findBlockers, type QueueEntry } from './holder-limit.ts';
 import { readQueue, requireQueueName } from './queue-keys.ts';
-import type { Place, SharedQueue } from './shared-queue.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {

@@ -4,6 +4,7 @@ import { InvalidRequestError } from '../errors.ts';
 import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import type { RangeFilters } from '../keys/operations.ts';
 import { op, Transaction } from '../keys/transaction.ts';
+import { isQueueKey } from '../queues/is-queue-key.ts';
 
 /** If other keys hide the keys of a queue, the next read has this many times more keys. */
 const readGrowth = 16;
@@ -11,14 +12,6 @@ const readGrowth = 16;
 /** @throws InvalidRequestError */
 export function requireQueueName(name: string): void {
   if (typeof name !== 'string') throw new InvalidRequestError('the name of a lock or an election must be a string');
-}
-
-/**
- * Tells whether a lock or a campaign with this name has written a key. Its key is the name and the id of its lease: in
- * hex, or in decimal for the elections of the package etcd3.
- */
-export function isQueueKey(name: string, { key, lease }: Pick<KeyValue, 'key' | 'lease'>): boolean {
-  return lease !== 0n && (key === `${name}/${lease.toString(16)}` || key === `${name}/${lease}`);
 }
 
 /** Selects the first or the last keys of a queue, by their create revisions. */

@@ -15,11 +15,11 @@ import type { Key, KeySelector } from '../key-selector.ts';
 import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { bytesOf, type KeyName, rootNamespace } from '../keys/namespace.ts';
 import { rangeRequest, revisionOf } from '../keys/operations.ts';
+import { SortedEntries, sortableRevision } from '../keys/sorted-entries.ts';
 import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch, type WatchBatch } from '../watch/watch.ts';
 import { type MirroredValues, mirroredValues } from './mirrored-values.ts';
-import { SortedEntries, sortableRevision } from './sorted-entries.ts';
 
 /** The options of `mirror`. */
 export interface MirrorOptions {

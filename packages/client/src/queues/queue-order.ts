@@ -1,7 +1,7 @@
 import type { KeyValue } from '../keys/key-value.ts';
-import { SortedEntries, sortableRevision } from '../mirror/sorted-entries.ts';
+import { SortedEntries, sortableRevision } from '../keys/sorted-entries.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
-import { isQueueKey } from './queue-keys.ts';
+import { isQueueKey } from './is-queue-key.ts';
 
 /** Keeps the keys of a lock or an election in the order of their create revisions, and ignores all other keys. */
 export class QueueOrder<Value> implements Iterable<KeyValue<Value>> {

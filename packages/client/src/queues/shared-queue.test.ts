@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
+import { keyWatchesMax } from '../locks/blocker-watches.ts';
 import { Mirror } from '../mirror/mirror.ts';
 import { statusOf, track } from '../testing/scripted-members.ts';
 import { ScriptedStore } from '../testing/scripted-store.ts';
 import { Watch } from '../watch/watch.ts';
-import { keyWatchesMax } from './blocker-watches.ts';
 
 const { Txn } = services.KV.methods;
 
