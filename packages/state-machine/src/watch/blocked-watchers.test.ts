@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { blockedMsMax } from './kept-history.ts';
 import { createHub } from './testing/test-hub.ts';
-import { received } from './testing/watch-response.ts';
+import { createRequest, received } from './testing/watch-response.ts';
+import { resumedWatchersMin } from './watch-stream.ts';
 
 /** The stream is full after revision 2, and the store has the revisions up to 5. */
 function start(compactRevision: number) {
@@ -90,4 +91,39 @@ test('a watcher whose stream becomes full in catch-up is blocked only if it lack
     clock.settle();
     assert.deepEqual([blockedCount, [...first, ...received(output)]], [blocked, expected]);
   }
+});
+
+/** Returns a full stream whose watchers lack revision 2, except for the first 100 that received it. */
+function startCrowd(count: number) {
+  const fixture = createHub();
+  const { output, stream } = fixture.watch();
+  for (let i = 1; i < count; i++) stream.create(createRequest({ key: 'k' }));
+  output.read();
+  output.capacity = 100;
+  fixture.write({ k: '' });
+  return { ...fixture, output, stream };
+}
+
+test('a drain resumes about as many blocked watchers as the stream can serve, and each gets its events once', (t) => {
+  const count = 4000;
+  const { clock, hub, write, output, stream } = startCrowd(count);
+  const { mock } = t.mock.method(hub, 'unblock');
+  const revisions = Array.from({ length: count }, (): number[] => []);
+  write({ k: '' });
+  for (let responses = output.read(); responses.length > 0; responses = output.read()) {
+    for (const { watchId, revision } of responses) revisions[Number(watchId)]?.push(revision);
+    clock.settle();
+  }
+  assert.deepEqual([new Set(revisions.map(String)), stream.syncedCount], [new Set(['2,3', '3']), count]);
+  assert.ok(mock.callCount() < 6 * count, `${mock.callCount()} watchers were resumed`);
+});
+
+test('a stream whose output keeps room resumes all its blocked watchers without another drain', () => {
+  const count = 10 * resumedWatchersMin;
+  const { clock, output, stream } = startCrowd(count);
+  output.capacity = Number.POSITIVE_INFINITY;
+  output.read();
+  assert.ok(stream.blocked.size > 0);
+  clock.settle();
+  assert.deepEqual([output.read().length, stream.syncedCount], [count - 100, count]);
 });

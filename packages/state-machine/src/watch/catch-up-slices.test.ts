@@ -145,7 +145,7 @@ test('groups whose copies of a long revision do not fit together read it one aft
 test('a long transaction moves 256 watchers to catch-up in a step, and no progress response overtakes its events', () => {
   const { clock, store, change, watch } = start({ progressIntervalMs: 1000 });
   const many = watch();
-  for (let i = 0; i < 299; i++) many.stream.create(createRequest({ key: 'other' }));
+  for (let i = 0; i < 299; i++) many.stream.create(createRequest({ key: keyAt(0) }));
   const [last, future] = [watch({ progressNotify: true }), watch({ startRevision: 3 })];
   store.begin();
   change({ [keyAt(0)]: '' });
@@ -161,6 +161,27 @@ test('a long transaction moves 256 watchers to catch-up in a step, and no progre
   clock.settle();
   last.stream.requestProgress();
   assert.deepEqual([received(last.output), received(future.output)], [['0@2 k0000@2', '-1@2'], []]);
+});
+
+test('a long transaction leaves the watchers of other keys synced, and reads its keys in steps', (t) => {
+  const { clock, store, hub, change, watch, reads } = start({ changesPerStepMax: 2 });
+  const idle = watch({ key: 'idle', rangeEnd: '' });
+  for (let i = 0; i < 1000; i++) idle.stream.create(createRequest({ key: `idle${i}`, rangeEnd: `idle${i}~` }));
+  idle.output.read();
+  const watchers = [0, 4].map((i) => watch({ key: keyAt(i), rangeEnd: '' }));
+  const { mock } = t.mock.method(hub, 'becomeSynced');
+  store.begin();
+  change(numberedKeys(5));
+  store.suspend();
+  store.resume();
+  finishSteps(store.end() as Steps<void>);
+  assert.deepEqual([reads, idle.stream.syncedCount], [[1, 2, 2], 1001]);
+  idle.stream.requestProgress();
+  clock.settle();
+  assert.deepEqual(
+    [mock.callCount(), ...[idle, ...watchers].map(({ output }) => received(output).join())],
+    [2, '-1@2', '0@2 k0000@2', '0@2 k0004@2'],
+  );
 });
 
 test('a watcher without events since its start needs no scan, and a canceled watcher ends its scan', () => {

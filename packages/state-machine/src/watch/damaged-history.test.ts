@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { finishSteps, type Steps } from '@quorate/base';
 import { throwDamage } from '../mvcc/testing/test-store.ts';
 import { createHub } from './testing/test-hub.ts';
 import { received } from './testing/watch-response.ts';
@@ -40,6 +41,19 @@ test('a damaged page ends the watchers whose scan has reached it, but not a watc
     expected,
   );
   assert.deepEqual([calls, ending.stream.watcherCount], [1, 1]);
+});
+
+test('a long transaction whose changes are damaged ends all watchers, because any key may have changed', () => {
+  const { backend, clock, store, change, watch } = createHub();
+  const { output } = watch();
+  store.begin();
+  change({ k: '' });
+  store.suspend();
+  store.resume();
+  backend.rangeRevisions = throwDamage;
+  finishSteps(store.end() as Steps<void>);
+  clock.settle();
+  assert.deepEqual(received(output), [canceledAt(2)]);
 });
 
 test('another error than a damaged page is thrown, in a write and in catch-up', () => {

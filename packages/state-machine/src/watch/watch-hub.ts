@@ -10,7 +10,7 @@ import {
   type Steps,
 } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
-import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
+import type { ChangeObserver, ChangeVisitor, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
 import { CompactedRefusals } from './compacted-refusals.ts';
 import { EventBatch } from './event-batch.ts';
@@ -160,25 +160,57 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   }
 
   /**
-   * Moves all synced watchers to catch-up, which reads the revision from the history in slices. Neither many changes
-   * nor many watchers then block the event loop.
+   * Moves the synced watchers of the changed keys to catch-up, which reads the revision from the history in slices.
+   * Neither many changes nor many watchers then block the event loop, and the watchers of other keys cost nothing.
    */
   *changedWithoutEvents(revision: number): Steps<void> {
     assert(revision > this.notifiedRevision, 'the store tells of revisions in ascending order');
     this.notifiedRevision = revision;
     this.isMarkingUnsynced = true;
     let visits = 0;
-    for (const stream of this.streams) {
-      for (const watcher of stream.allWatchers()) {
+    for (let sub: number | undefined = 0; sub !== undefined && this.hasWatchers;) {
+      const subscriptions = new Set<Subscription<Watcher>>();
+      sub = this.collectChanged(revision, sub, subscriptions);
+      for (const watcher of subscriptions.values().flatMap(({ items }) => items.slice())) {
         if (++visits % watchersPerStep === 0) yield;
         if (watcher.state !== 'synced' || watcher.nextRevision > revision) continue;
         this.leaveSynced(watcher);
         watcher.nextRevision = revision;
         this.catchUp.add(watcher);
       }
+      if (sub !== undefined) yield;
     }
     this.isMarkingUnsynced = false;
     this.slowGauge.set(this.unsyncedCount);
+  }
+
+  /**
+   * Collects the subscriptions that cover the next changes of a revision.
+   * @returns the position of the first change that is left, or undefined after the last change
+   */
+  private collectChanged(revision: number, fromSub: number, into: Set<Subscription<Watcher>>): number | undefined {
+    const { found } = this;
+    let visits = 0;
+    let nextSub: number | undefined;
+    const visit: ChangeVisitor = (_, { key }, sub) => {
+      if (visits >= this.options.changesPerStepMax) {
+        nextSub = sub;
+        return false;
+      }
+      clearArray(found);
+      this.index.collect(key, found);
+      for (const subscription of found) into.add(subscription);
+      visits += 1 + found.length;
+      return true;
+    };
+    try {
+      this.currentHistory.readChanges(revision, revision, visit, fromSub);
+    } catch (error) {
+      if (!isDamagedPage(error)) throw error;
+      // Any key may have changed. Catch-up reports the damage to the watchers.
+      this.index.forEach((subscription) => into.add(subscription));
+    }
+    return nextSub;
   }
 
   compacted(previousRevision: number): void {

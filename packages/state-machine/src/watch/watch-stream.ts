@@ -97,6 +97,9 @@ const ownWatcherBytes = 4096;
 /** A stream may queue events of this size even when the memory for slow clients is used up. */
 const ownEventBytes = 128 * 1024;
 
+/** A stream that has drained can always resume this many blocked watchers at once. */
+export const resumedWatchersMin = 256;
+
 interface KeyInterval {
   readonly key: string;
   readonly end: string;
@@ -147,6 +150,9 @@ export class WatchStream {
   private isClosed = false;
   /** It is empty unless the output is full. */
   private readonly held: HeldResponses;
+  /** The stream may resume this many blocked watchers at once, beyond {@link resumedWatchersMin}. */
+  private resumeCredit = 0;
+  private isResumeDeferred = false;
   private progressTimer: Timer | undefined = undefined;
   private progressIntervalMs = 0;
 
@@ -174,11 +180,6 @@ export class WatchStream {
 
   get watcherCount(): number {
     return this.watchers.size;
-  }
-
-  /** Returns the watchers. Watchers may be added and removed during the iteration. */
-  allWatchers(): IterableIterator<Watcher> {
-    return this.watchers.values();
   }
 
   create(request: WatchCreate): boolean {
@@ -315,6 +316,7 @@ export class WatchStream {
 
   private countEvents(watcher: Watcher, batch: EventBatch): void {
     watcher.isIdle = false;
+    this.resumeCredit += 2;
     this.hub.sendTimes.sent(batch.eventCount(watcher.flags));
   }
 
@@ -426,11 +428,29 @@ export class WatchStream {
     this.fullSinceMs = Number.POSITIVE_INFINITY;
     for (let next = this.held.shift(); next !== undefined; next = this.isFull ? undefined : this.held.shift())
       this.sendParts(next);
+    this.resumeBlocked();
+  }
+
+  /**
+   * Resumes the watchers that have been blocked longest: about twice as many as the stream has served since the last
+   * time. The others would only be blocked again, after each drain. While the output has room, twice as many follow in
+   * each turn.
+   */
+  private resumeBlocked(): void {
     if (this.isFull) return;
-    for (const watcher of this.blocked) {
+    const count = resumedWatchersMin + this.resumeCredit;
+    this.resumeCredit = 0;
+    for (const watcher of this.blocked.values().take(count)) {
       this.blocked.delete(watcher);
       this.hub.unblock(watcher);
     }
+    if (this.blocked.size === 0 || this.isResumeDeferred) return;
+    this.isResumeDeferred = true;
+    this.hub.slices.defer(() => {
+      this.isResumeDeferred = false;
+      if (!this.isFull) this.resumeCredit += 2 * count;
+      this.resumeBlocked();
+    }, 'watch');
   }
 
   private startProgressTimer(): void {
