@@ -1,4 +1,4 @@
-import { type ErrorSymbol, type Method, services, v3electionpb } from '@quorate/api';
+import { type ErrorSymbol, errors, type Method, services, v3electionpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import {
   type Call,
@@ -15,6 +15,7 @@ import { rangeOf } from './concurrency/key-queue.ts';
 import type { KeyRemover } from './concurrency/key-remover.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
+import { type WaiterDeps, WaitQueues } from './concurrency/wait-queues.ts';
 import { Waiters } from './concurrency/waiters.ts';
 import { WriteWindow } from './concurrency/write-window.ts';
 import type { MemberContext } from './member-context.ts';
@@ -23,6 +24,7 @@ import { needsLeader, refuseStream, refuseUnlessServing } from './preconditions.
 interface Context {
   readonly member: MemberContext;
   readonly remover: KeyRemover;
+  readonly queues: WaitQueues;
   callsFor(call: Call, isWaiter?: boolean): LocalCalls;
 }
 
@@ -36,7 +38,7 @@ export function registerConcurrency(server: GrpcServer, member: MemberContext, r
   const window = new WriteWindow();
   const callsFor = (call: Call, isWaiter = false) =>
     new LocalCalls(server.local, member.slices, call, isWaiter ? window : undefined);
-  const context: Context = { member, remover, callsFor };
+  const context: Context = { member, remover, queues: new WaitQueues(), callsFor };
   const waiters = new Waiters(member.memory.waiterBytes);
   serveUnary(server, context, Lock, lock, waiters);
   serveUnary(server, context, Unlock, unlock);
@@ -51,7 +53,7 @@ export function registerConcurrency(server: GrpcServer, member: MemberContext, r
 
 function serveUnary<Q extends object, A extends object>(
   server: GrpcServer,
-  { member, remover, callsFor }: Context,
+  { member, remover, queues, callsFor }: Context,
   method: Method<Q, A>,
   handle: (deps: AcquireDeps, request: Q) => Promise<Omit<A, 'unknown'>>,
   waiters?: Waiters,
@@ -70,13 +72,25 @@ function serveUnary<Q extends object, A extends object>(
     const calls = callsFor(call, waiters !== undefined);
     calls
       .takeTurn()
-      .then(() => handle({ calls, remover, cancellation }, request))
+      .then(() => handle({ calls, remover, queues, cancellation, guard: guardOf(member, call) }, request))
       .finally(leave)
       .then(
         (response) => replyMessage(call, method.response, response as A),
         (error: unknown) => failWith(call, error),
       );
   });
+}
+
+function guardOf({ access, streams }: MemberContext, call: Call): WaiterDeps['guard'] {
+  return ({ key, rangeEnd }, fail) => {
+    const end = (symbol: ErrorSymbol) => fail(new GrpcStatusError(errors[symbol].sentCode, errors[symbol].message));
+    const releaseGuard = access.guard(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd), end);
+    const removeStream = streams.add(end, false);
+    return () => {
+      releaseGuard();
+      removeStream();
+    };
+  };
 }
 
 function serveObserve({ member, callsFor }: Context, call: StreamCall, waiters: Waiters): void {

@@ -101,7 +101,7 @@ const bugs = [
     name: 'lock does not wait',
     why: 'Two clients own the lock.',
     detectedAt: 1,
-    edits: [edit('concurrency/acquire.js', 'await waitForTurn(calls, range, own.createRevision, cancellation);', '')],
+    edits: [edit('concurrency/acquire.js', 'await deps.queues.waitForTurn(deps, range, own.createRevision);', '')],
   },
   {
     name: 'list of leases lacks the first lease',

@@ -1,9 +1,9 @@
 import { apiError, etcdserverpb, type mvccpb, services } from '@quorate/api';
 import { emptyBytes, equalBytes } from '@quorate/base';
-import type { Cancellation } from '@quorate/transport';
-import { hasCreateRevision, hasNoOlderKey, keyOf, oldestKeyRequest, rangeOf, waitForTurn } from './key-queue.ts';
+import { hasCreateRevision, hasNoOlderKey, keyOf, oldestKeyRequest, rangeOf } from './key-queue.ts';
 import type { KeyRemover } from './key-remover.ts';
-import { cancelledError, type LocalCalls } from './local-calls.ts';
+import { cancelledError } from './local-calls.ts';
+import type { WaiterDeps, WaitQueues } from './wait-queues.ts';
 
 /*
  * Calls with the same name and lease share one key, on any member. The removal after a failed call can commit at any
@@ -26,10 +26,9 @@ type Header = etcdserverpb.ResponseHeader | undefined;
  */
 const writesMax = 16;
 
-export interface AcquireDeps {
-  readonly calls: LocalCalls;
+export interface AcquireDeps extends WaiterDeps {
+  readonly queues: WaitQueues;
   readonly remover: Pick<KeyRemover, 'mark' | 'remove' | 'noteHeld' | 'isHeld'>;
-  readonly cancellation: Cancellation;
 }
 
 interface Candidate {
@@ -52,8 +51,9 @@ interface Acquired {
 interface Position {
   readonly header: Header;
   readonly own: Pick<mvccpb.KeyValue, 'createRevision' | 'modRevision' | 'value'> | undefined;
-  /** An older key of the queue. It is undefined if the caller's key is first. */
-  readonly ahead: mvccpb.KeyValue | undefined;
+  readonly isFirst: boolean;
+  /** An older key of the queue. Only a call that has found an existing key reads it. */
+  readonly ahead?: mvccpb.KeyValue | undefined;
 }
 
 /** Adds the caller's key to a queue, and resolves when the key exists and is first. A failure removes the key. */
@@ -62,7 +62,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
   const key = keyOf(candidate.name, candidate.lease);
   const range = rangeOf(candidate.name);
   let { value } = candidate;
-  let position: Position = { header: undefined, own: undefined, ahead: undefined };
+  let position: Position = { header: undefined, own: undefined, isFirst: false };
   let firstHeader: Header;
   let hasWaited = false;
   let written: { readonly revision: number; readonly isRemovable: boolean } | undefined;
@@ -80,14 +80,14 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
         position = result.position;
         written = result.written ?? written;
         if (position.own?.createRevision !== own?.createRevision) firstHeader = position.header;
-      } else if (ahead === undefined) {
+      } else if (position.isFirst) {
         if (own.createRevision === written?.revision) remover.noteHeld(own.createRevision);
         return { key, createRevision: own.createRevision, firstHeader, header };
       } else {
-        await waitForTurn(calls, range, own.createRevision, cancellation);
+        await deps.queues.waitForTurn(deps, range, own.createRevision);
         const found = await calls.read({ key }, cancellation);
         if (found.kvs[0]?.createRevision !== own.createRevision) throw apiError('MutexSessionExpired');
-        position = { header: found.header, own: found.kvs[0], ahead: undefined };
+        position = { header: found.header, own: found.kvs[0], isFirst: true };
         // A later Campaign may have replaced the value, and this call must not restore the old value.
         value = undefined;
         hasWaited = true;
@@ -108,7 +108,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
 async function writeKey(
   { calls, remover }: AcquireDeps,
   { name, lease, value }: Candidate,
-  { own, ahead }: Omit<Position, 'header'>,
+  { own, ahead }: Pick<Position, 'own' | 'ahead'>,
 ) {
   const key = keyOf(name, lease);
   const compare = [hasCreateRevision(key, own?.createRevision ?? 0)];
@@ -116,12 +116,14 @@ async function writeKey(
   if (own === undefined || ahead !== undefined) compare.push(remover.mark(key));
   const ignoreValue = own !== undefined && value === undefined;
   const readOldest = RequestOp.create({ requestRange: oldestKeyRequest(rangeOf(name)) });
+  // A new key is the newest, so it is first only if it is alone. A count is cheap, but a sort visits the whole queue.
+  const readCount = RequestOp.create({ requestRange: RangeRequest.create({ ...rangeOf(name), countOnly: true }) });
   const readOwn = RequestOp.create({ requestRange: RangeRequest.create({ key }) });
   const { succeeded, header, responses } = await calls.call(services.KV.methods.Txn, {
     compare,
     success: [
       RequestOp.create({ requestPut: PutRequest.create({ key, value: value ?? emptyBytes, lease, ignoreValue }) }),
-      readOldest,
+      own === undefined ? readCount : readOldest,
     ],
     failure: [readOwn, readOldest],
   });
@@ -130,9 +132,12 @@ async function writeKey(
   const current = succeeded
     ? { createRevision: own?.createRevision ?? revision, modRevision: revision, value: value ?? emptyBytes }
     : found;
-  const isFirst = oldest?.createRevision === current?.createRevision;
+  const isCreated = succeeded && own === undefined;
+  const isFirst = isCreated
+    ? responses[1]?.responseRange?.count === 1
+    : oldest?.createRevision === current?.createRevision;
   return {
-    position: { header, own: current, ahead: isFirst ? undefined : oldest },
+    position: { header, own: current, isFirst, ahead: isFirst ? undefined : oldest },
     written: succeeded ? { revision, isRemovable: own === undefined || !isFirst } : undefined,
   };
 }

@@ -1,6 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { concatBytes, utf8ToBytes } from '@quorate/base';
-import type { Cancellation } from '@quorate/transport';
 import type { LocalCalls } from './local-calls.ts';
 
 /*
@@ -15,7 +14,7 @@ import type { LocalCalls } from './local-calls.ts';
  * former owner.
  */
 
-const { SortOrder, SortTarget, CompareResult, CompareTarget, FilterType } = etcdserverpb;
+const { SortOrder, SortTarget, CompareResult, CompareTarget } = etcdserverpb;
 
 /** The TTL of a lease that the server grants when the client sends none. */
 const ownLeaseTtlSeconds = 60;
@@ -38,7 +37,7 @@ export function keyOf(name: Uint8Array, lease: bigint): Uint8Array {
 }
 
 /** Returns the caller's lease, or a new one that the caller must keep alive. */
-export async function leaseOf(calls: LocalCalls, lease: bigint): Promise<bigint> {
+export async function leaseOf(calls: Pick<LocalCalls, 'call'>, lease: bigint): Promise<bigint> {
   if (lease !== 0n) return lease;
   const { id } = await calls.call(services.Lease.methods.LeaseGrant, { ttl: ownLeaseTtlSeconds });
   return id;
@@ -76,26 +75,4 @@ export function hasNoOlderKey(range: QueueRange, createRevision: number): etcdse
     result: CompareResult.GREATER,
     createRevision: createRevision - 1,
   });
-}
-
-/** Resolves when the queue has no key older than `revision`. @throws GrpcStatusError (as a rejection) */
-export async function waitForTurn(
-  calls: LocalCalls,
-  range: QueueRange,
-  revision: number,
-  cancellation: Cancellation,
-): Promise<void> {
-  const older = { ...range, maxCreateRevision: revision - 1, limit: 1 };
-  for (;;) {
-    // The newest of the older keys is usually deleted last, so one read is usually enough.
-    const { header, kvs } = await calls.read(
-      { ...older, sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND },
-      cancellation,
-    );
-    const [newest] = kvs;
-    if (newest === undefined) return;
-    const watched = { key: newest.key, startRevision: header?.revision ?? 0, filters: [FilterType.NOPUT] };
-    // After a compaction the loop must read whether the key still exists.
-    await calls.watch(watched, cancellation, ({ events, canceled }) => !canceled && events.length === 0);
-  }
 }
