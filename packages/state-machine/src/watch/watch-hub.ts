@@ -208,7 +208,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     } catch (error) {
       if (!isDamagedPage(error)) throw error;
       // Any key may have changed. Catch-up reports the damage to the watchers.
-      this.index.forEach((subscription) => into.add(subscription));
+      this.index.forEach((subscription) => void into.add(subscription));
     }
     return nextSub;
   }

@@ -150,9 +150,10 @@ export class WatchStream {
   private isClosed = false;
   /** It is empty unless the output is full. */
   private readonly held: HeldResponses;
-  /** The stream may resume this many blocked watchers at once, beyond {@link resumedWatchersMin}. */
-  private resumeCredit = 0;
-  private isResumeDeferred = false;
+  /** Counts the responses with events since the last drain. */
+  private servedCount = 0;
+  /** Counts how often the output has been full. */
+  private fullCount = 0;
   private progressTimer: Timer | undefined = undefined;
   private progressIntervalMs = 0;
 
@@ -287,6 +288,7 @@ export class WatchStream {
   private markFull(): void {
     if (!this.isFull) this.fullSinceMs = this.hub.clock.nowMs();
     this.isFull = true;
+    this.fullCount++;
   }
 
   /**
@@ -316,7 +318,7 @@ export class WatchStream {
 
   private countEvents(watcher: Watcher, batch: EventBatch): void {
     watcher.isIdle = false;
-    this.resumeCredit += 2;
+    this.servedCount++;
     this.hub.sendTimes.sent(batch.eventCount(watcher.flags));
   }
 
@@ -428,28 +430,25 @@ export class WatchStream {
     this.fullSinceMs = Number.POSITIVE_INFINITY;
     for (let next = this.held.shift(); next !== undefined; next = this.isFull ? undefined : this.held.shift())
       this.sendParts(next);
-    this.resumeBlocked();
+    if (this.isFull) return;
+    const count = resumedWatchersMin + 2 * this.servedCount;
+    this.servedCount = 0;
+    this.resumeBlocked(count);
   }
 
   /**
-   * Resumes the watchers that have been blocked longest: about twice as many as the stream has served since the last
-   * time. The others would only be blocked again, after each drain. While the output has room, twice as many follow in
-   * each turn.
+   * Resumes the watchers that have been blocked longest. More watchers than the stream can serve would only be blocked
+   * again, after each drain. Until the output is full, twice as many follow in each turn.
    */
-  private resumeBlocked(): void {
-    if (this.isFull) return;
-    const count = resumedWatchersMin + this.resumeCredit;
-    this.resumeCredit = 0;
-    for (const watcher of this.blocked.values().take(count)) {
-      this.blocked.delete(watcher);
+  private resumeBlocked(count: number): void {
+    const { blocked, fullCount } = this;
+    for (const watcher of blocked.values().take(count)) {
+      blocked.delete(watcher);
       this.hub.unblock(watcher);
     }
-    if (this.blocked.size === 0 || this.isResumeDeferred) return;
-    this.isResumeDeferred = true;
+    if (blocked.size === 0) return;
     this.hub.slices.defer(() => {
-      this.isResumeDeferred = false;
-      if (!this.isFull) this.resumeCredit += 2 * count;
-      this.resumeBlocked();
+      if (this.fullCount === fullCount) this.resumeBlocked(2 * count);
     }, 'watch');
   }
 
