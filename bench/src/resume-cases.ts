@@ -21,7 +21,7 @@ interface Shape {
   readonly watchers: number;
   /** Each watcher has a 200th of the history. Otherwise it has only the new event. */
   readonly isBusy?: boolean;
-  /** The prefix of the watchers has too many keys for a search in the index, so the member reads the history. */
+  /** The prefix of the watchers has too many keys for the search in the index that each new watcher makes. */
   readonly isWide?: boolean;
   readonly sharesStream?: boolean;
   readonly followsStart?: boolean;

@@ -61,9 +61,9 @@ export interface History {
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub?: number): void;
   /**
    * Returns the first revision from `from` on that changes a key in [key, end), or the revision after the current one.
-   * It returns `from` if the answer is not cheap to find. For a single key, `end` is empty.
+   * It returns `from` if the answer needs more than `visitsMax` visits in the index. For a single key, `end` is empty.
    */
-  findFirstChange?(key: string, end: string, from: number): number;
+  findFirstChange?(key: string, end: string, from: number, visitsMax?: number): number;
   /**
    * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
    * compacted and not kept for watchers.

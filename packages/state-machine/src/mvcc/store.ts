@@ -576,8 +576,8 @@ export class MvccStore implements History, StoreState {
     });
   }
 
-  findFirstChange(key: string, end: string, from: number): number {
-    return findFirstChange(this, key, end, from);
+  findFirstChange(key: string, end: string, from: number, visitsMax?: number): number {
+    return findFirstChange(this, key, end, from, visitsMax);
   }
 
   keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {

@@ -184,6 +184,19 @@ test('a long transaction leaves the watchers of other keys synced, and reads its
   );
 });
 
+test('the scan of new watchers of many quiet keys begins at the first change of these keys', () => {
+  const { clock, write, watch, reads } = start({});
+  write(numberedKeys(300));
+  for (let i = 0; i < 400; i++) write(i === 390 ? { [keyAt(299)]: '' } : { other: '' });
+  write({ m: '' });
+  const watchers = [watch({ startRevision: 3 }), watch({ startRevision: 9, key: 'k0', rangeEnd: 'n' })];
+  clock.settle();
+  assert.deepEqual(
+    [reads, ...watchers.map(({ output }) => received(output).join())],
+    [[11], '0@403 k0299@393', '0@403 k0299@393 m@403'],
+  );
+});
+
 test('a watcher without events since its start needs no scan, and a canceled watcher ends its scan', () => {
   const { clock, write, watch, reads } = start({ changesPerSliceMax: 3 });
   for (let i = 0; i < 8; i++) write({ k: '' });

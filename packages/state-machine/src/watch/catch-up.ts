@@ -1,4 +1,4 @@
-import type { Clock, Slice, SliceScheduler } from '@quorate/base';
+import { type Clock, clearArray, type Slice, type SliceScheduler } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
 import type { BatchPart, CatchUpGroup } from './catch-up-group.ts';
@@ -221,6 +221,7 @@ export class CatchUp {
   private advanceWholeRevisions(scan: SharedScan): void {
     const current = this.host.history.currentRevision;
     scan.skipUnneeded();
+    scan.skipUnchanged(this.host.history);
     if (scan.cursor <= current) this.read(scan, current);
     for (const group of this.fullGroups) this.flush(group, false);
     this.fullGroups.clear();
@@ -269,7 +270,7 @@ export class CatchUp {
     let needsPrevious = false;
     scan.visits++;
     this.countVisit();
-    this.matches.length = 0;
+    clearArray(this.matches);
     scan.index.collect(event.key, this.matches);
     for (const subscription of this.matches) {
       for (const group of subscription.items) {

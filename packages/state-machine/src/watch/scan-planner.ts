@@ -83,7 +83,7 @@ export class ScanPlanner {
         obstacle.successors.push(watcher);
         return;
       }
-      scan = new SharedScan(watcher.nextRevision, distance);
+      scan = new SharedScan(watcher.nextRevision, distance, watcher.isNew);
       this.scans.push(scan);
       if (watcher.isNew) this.rounds.add(scan);
     }

@@ -1,6 +1,10 @@
+import type { History } from '../mvcc/contract.ts';
 import { CatchUpGroup, groupName } from './catch-up-group.ts';
 import { appendItem, removeItem, SubscriptionIndex } from './subscription-index.ts';
 import type { Watcher } from './watcher.ts';
+
+/** The search of a scan in the index visits at most this many keys and revisions, which takes about one slice. */
+const searchVisitsMax = 16_384;
 
 /** Scans the history once for several watchers. */
 export class SharedScan {
@@ -29,8 +33,11 @@ export class SharedScan {
   /** Holds the watchers that wait for the end of this scan. */
   readonly successors: Watcher[] = [];
   private hasLostGroup = false;
+  private isSearchDue: boolean;
 
-  constructor(cursor: number, distance: number) {
+  /** @param isNew the scan is for new watchers. Watchers whose stream was full usually lack an event at the cursor. */
+  constructor(cursor: number, distance: number, isNew = false) {
+    this.isSearchDue = isNew;
     this.cursor = cursor;
     this.distance = distance;
   }
@@ -45,6 +52,22 @@ export class SharedScan {
       needed = Math.min(needed, fromRevision);
     }
     if (this.groups.size > 0) this.cursor = needed;
+  }
+
+  /**
+   * Moves the cursor to the first change of a watched key, if the index of the keys shows it. The watchers share this
+   * search, so it may be longer than that of a single new watcher. It runs once, before the first read.
+   */
+  skipUnchanged(history: History): void {
+    if (!this.isSearchDue) return;
+    this.isSearchDue = false;
+    const { cursor, index } = this;
+    const visitsMax = Math.floor(searchVisitsMax / index.size);
+    let first = Math.max(cursor, history.currentRevision + 1);
+    index.forEach(({ key, end }) => {
+      if (first > cursor) first = Math.min(first, history.findFirstChange?.(key, end, cursor, visitsMax) ?? cursor);
+    });
+    this.cursor = first;
   }
 
   /** Returns the first revision that the scan will read from its beginning. */

@@ -45,6 +45,11 @@ export class SubscriptionIndex<T extends ListItem> {
   private readonly byRange = new Map<string, Subscription<T>>();
   private readonly tree = new IntervalTree<Subscription<T>>();
 
+  /** Counts the subscriptions. */
+  get size(): number {
+    return this.byKey.size + this.byRange.size;
+  }
+
   add(key: string, end: string, item: T): Subscription<T> {
     let subscription: Subscription<T> | undefined;
     if (end === '') {
@@ -79,7 +84,8 @@ export class SubscriptionIndex<T extends ListItem> {
 
   /** Appends the subscriptions that cover `key`. */
   collect(key: string, into: Subscription<T>[]): void {
-    const single = this.byKey.get(key);
+    // Even a lookup in an empty map hashes the key.
+    const single = this.byKey.size > 0 ? this.byKey.get(key) : undefined;
     if (single !== undefined) into.push(single);
     if (this.tree.size > 0) this.tree.collect(key, into);
   }

@@ -140,6 +140,8 @@ export class WatchStream {
   private readonly options: StreamOptions;
   private readonly watchers = new Map<WatchId, Watcher>();
   private nextAutoId = 0;
+  /** No watcher starts after this revision. */
+  private startRevisionMax = 0;
   /** It is true when the output was full at the last check. */
   isFull = false;
   /** The output has not drained since this time. It is Infinity unless the output is full. */
@@ -207,6 +209,7 @@ export class WatchStream {
       nextRevision: request.startRevision === 0 ? current + 1 : request.startRevision,
     });
     this.watchers.set(id, watcher);
+    this.startRevisionMax = Math.max(this.startRevisionMax, request.startRevision);
     this.options.onCreated?.(id, request);
     this.control(current, id, { created: true });
     this.hub.register(watcher);
@@ -241,7 +244,11 @@ export class WatchStream {
     const current = this.hub.history.currentRevision;
     const isSynced = this.syncedCount === this.watchers.size && !this.hub.isMarkingUnsynced;
     if (this.watchers.size === 0 || !isSynced) return !this.isBacklogged;
-    for (const watcher of this.watchers.values()) if (watcher.startRevision > current) return !this.isBacklogged;
+    if (this.startRevisionMax > current) {
+      // The watcher with that start may have been canceled.
+      for (const watcher of this.watchers.values()) if (watcher.startRevision > current) return !this.isBacklogged;
+      this.startRevisionMax = current;
+    }
     this.control(current, noWatchId, {});
     return !this.isBacklogged;
   }
