@@ -138,7 +138,7 @@ export const keyRows: readonly ClientRow[] = [
   {
     name: 'update larger JSON with a schema',
     covers: methodsOf('KeySpace', 'update', 'updateStored'),
-    size: 100,
+    size: 200,
     async setUp(client, scene) {
       const [key, space] = [scene.keyText(0), client.withValues(json(inventory))];
       await space.put(key, inventoryOf(scene.size));
