@@ -2,7 +2,7 @@ export { areSameUrls, isLoopbackUrl } from './compare-urls.ts';
 export { durationProblem, formatDuration, parseDurationMs } from './duration.ts';
 export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
-export { goEscapes, goQuote, shownName } from './go-quote.ts';
+export { goEscapes, goQuote, goQuotedBytesMax, shownName, writeGoQuoted, writeHexEscape } from './go-quote.ts';
 export { counted, listed } from './listed.ts';
 export { parseLongDurationMs } from './long-duration.ts';
 export {

@@ -1,4 +1,5 @@
 import { goEscapes } from '@quorate/text-formats';
+import { ByteText } from './byte-text.ts';
 import { bytesOf } from './words.ts';
 
 export { goQuote, shownName } from '@quorate/text-formats';
@@ -26,11 +27,7 @@ export function goUnquote(source: string): { readonly value: Buffer; readonly re
 }
 
 /** Returns bytes as `\x66\x6f`. */
-export function hexEscaped(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    .toString('hex')
-    .replace(/../g, (pair) => `\\x${pair}`);
-}
+export const hexEscaped = (bytes: Uint8Array): string => new ByteText().hex(bytes).toString();
 
 /** Returns an id as etcd prints leases: 16 hexadecimal digits. A negative id has a sign. */
 export function hexId(id: bigint): string {

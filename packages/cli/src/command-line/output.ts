@@ -1,6 +1,8 @@
 import { printable } from '@quorate/text-formats';
+import { ByteText } from './byte-text.ts';
 import { badFeature, type ExitError, type Program } from './command.ts';
 import type { Flag, FlagValues } from './flag.ts';
+import type { Json } from './go-json.ts';
 import { drawTable, type Table } from './table.ts';
 
 const formats = ['fields', 'json', 'protobuf', 'simple', 'table'] as const;
@@ -22,8 +24,8 @@ export const formatFlag: Flag = {
 export interface Rendering {
   readonly simple?: (out: ByteText) => void;
   readonly fields?: (out: ByteText) => void;
-  /** Returns the text of the JSON. */
-  readonly json?: () => string;
+  /** Returns the JSON, or its text. */
+  readonly json?: () => Json | string;
   readonly protobuf?: () => Uint8Array;
   readonly table?: () => Table;
 }
@@ -38,9 +40,10 @@ export function readFormat(flags: FlagValues): Format {
 
 /** Prints a result. @throws ExitError if it has no such format */
 export function print({ stdout, hasTerminal }: Program, format: Format, rendering: Rendering): void {
-  const output = render(format, rendering);
+  const chunks = render(format, rendering).chunks();
   // Nobody can read protobuf, so a program wants it.
-  stdout.write(hasTerminal === true && format !== 'protobuf' ? terminalText(output) : output);
+  if (hasTerminal === true && format !== 'protobuf') stdout.write(terminalText(Buffer.concat(chunks)));
+  else for (const chunk of chunks) stdout.write(chunk);
 }
 
 /** Returns text without the characters that a terminal would obey. Lines and tabs stay. */
@@ -54,56 +57,21 @@ export function jsonLine(value: object): string {
   return JSON.stringify(value).replace(/[\x7f-\x9f]/g, (character) => `\\u00${character.charCodeAt(0).toString(16)}`);
 }
 
-function render(format: Format, { simple, fields, json, protobuf, table }: Rendering): Uint8Array | string {
-  const write = format === 'simple' ? simple : format === 'fields' ? fields : undefined;
-  if (write !== undefined) {
-    const out = new ByteText();
-    write(out);
-    return out.toBytes();
-  }
-  if (format === 'json' && json !== undefined) return `${json()}\n`;
-  if (format === 'protobuf' && protobuf !== undefined) return protobuf();
-  if (format === 'table' && table !== undefined) return drawTable(table());
-  throw missingFormat(format);
+function render(format: Format, { simple, fields, json, protobuf, table }: Rendering): ByteText {
+  const out = new ByteText();
+  if (format === 'simple' && simple !== undefined) simple(out);
+  else if (format === 'fields' && fields !== undefined) fields(out);
+  else if (format === 'json' && json !== undefined) writeJsonLine(out, json());
+  else if (format === 'protobuf' && protobuf !== undefined) out.bytes(protobuf());
+  else if (format === 'table' && table !== undefined) out.text(drawTable(table()));
+  else throw missingFormat(format);
+  return out;
 }
 
-/** Collects text and bytes. Keys and values may be no text at all, and must reach a file unchanged. */
-export class ByteText {
-  private readonly parts: Uint8Array[] = [];
-  private pending = '';
-
-  text(text: string): this {
-    this.pending += text;
-    return this;
-  }
-
-  line(text = ''): this {
-    this.pending += `${text}\n`;
-    return this;
-  }
-
-  /** Adds a line in the format `fields` for each value. */
-  fields(values: Readonly<Record<string, unknown>>, prefix = ''): this {
-    for (const [name, value] of Object.entries(values)) this.line(`"${prefix}${name}" : ${value}`);
-    return this;
-  }
-
-  bytes(bytes: Uint8Array): this {
-    this.flush();
-    this.parts.push(bytes);
-    return this;
-  }
-
-  toBytes(): Uint8Array {
-    this.flush();
-    return this.parts.length === 1 ? (this.parts[0] as Uint8Array) : Buffer.concat(this.parts);
-  }
-
-  private flush(): void {
-    if (this.pending === '') return;
-    this.parts.push(Buffer.from(this.pending));
-    this.pending = '';
-  }
+function writeJsonLine(out: ByteText, json: Json | string): void {
+  if (typeof json === 'string') out.text(json);
+  else json.writeTo(out);
+  out.line();
 }
 
 export const missingFormat = (format: Format): ExitError =>

@@ -1,7 +1,8 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { goJson, messageJson, RawJson } from '../../command-line/go-json.ts';
-import { goQuote, hexEscaped, hexId } from '../../command-line/go-text.ts';
-import type { ByteText, Rendering } from '../../command-line/output.ts';
+import type { ByteText } from '../../command-line/byte-text.ts';
+import { goJson, type Json, messageJson } from '../../command-line/go-json.ts';
+import { hexId } from '../../command-line/go-text.ts';
+import type { Rendering } from '../../command-line/output.ts';
 import { headerFields, responseRendering } from './response.ts';
 
 const { DeleteRangeResponse, PutResponse, RangeResponse, ResponseHeader, TxnResponse, WatchResponse } = etcdserverpb;
@@ -20,16 +21,18 @@ export interface KeyStyle {
 }
 
 function writePair(out: ByteText, { key, value }: KeyValue, { isHex, isValueOnly }: KeyStyle): void {
-  for (const bytes of isValueOnly === true ? [value] : [key, value]) {
-    if (isHex) out.line(hexEscaped(bytes));
-    else out.bytes(bytes).line();
-  }
+  if (isValueOnly !== true) (isHex ? out.hex(key) : out.bytes(key)).line();
+  (isHex ? out.hex(value) : out.bytes(value)).line();
 }
 
 function pairFields(out: ByteText, prefix: string, pair: KeyValue, { isHex }: KeyStyle): void {
   const { key, createRevision, modRevision, version, value, lease } = pair;
-  out.fields({ Key: goQuote(key), CreateRevision: createRevision, ModRevision: modRevision }, prefix);
-  out.fields({ Version: version, Value: goQuote(value), Lease: isHex ? hexId(lease) : lease }, prefix);
+  out.field('Key', prefix).quoted(key).line();
+  out.field('CreateRevision', prefix).line(String(createRevision));
+  out.field('ModRevision', prefix).line(String(modRevision));
+  out.field('Version', prefix).line(String(version));
+  out.field('Value', prefix).quoted(value).line();
+  out.field('Lease', prefix).line(isHex ? hexId(lease) : String(lease));
 }
 
 export function rangeRendering(response: RangeResponse, style: KeyStyle): Rendering {
@@ -97,7 +100,7 @@ export function transactionRendering(response: TxnResponse, style: KeyStyle): Re
 }
 
 /** Go has a type of its own for the results, so that they stand one level deeper. */
-function transactionJson({ header, succeeded, responses }: TxnResponse): string {
+function transactionJson({ header, succeeded, responses }: TxnResponse): Json {
   const results = responses.map((one) => ({ Response: messageJson(etcdserverpb.ResponseOp, one) }));
   return goJson({
     header: header && messageJson(ResponseHeader, header),
@@ -128,7 +131,7 @@ export function watchRendering(response: WatchResponse, style: KeyStyle): Render
     json: () => {
       const { header, events, compactRevision, canceled, created, cancelReason } = response;
       return goJson({
-        Header: header === undefined ? new RawJson('{}') : messageJson(ResponseHeader, header),
+        Header: header === undefined ? {} : messageJson(ResponseHeader, header),
         Events: events.length === 0 ? null : events.map((event) => messageJson(mvccpb.Event, event)),
         CompactRevision: compactRevision,
         Canceled: canceled,

@@ -1,7 +1,8 @@
 import { etcdserverpb } from '@quorate/api';
-import { goJson, messageJson } from '../../command-line/go-json.ts';
-import { goQuote, hexId } from '../../command-line/go-text.ts';
-import type { ByteText, Rendering } from '../../command-line/output.ts';
+import type { ByteText } from '../../command-line/byte-text.ts';
+import { messageJson } from '../../command-line/go-json.ts';
+import { hexId } from '../../command-line/go-text.ts';
+import type { Rendering } from '../../command-line/output.ts';
 import { headerFields, type Response, responseRendering } from './response.ts';
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb;
@@ -10,10 +11,7 @@ const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb;
 function flattened(response: Response, members: Readonly<Record<string, unknown>>): Rendering {
   const header = response.header ?? ResponseHeader.create();
   return {
-    json: () => {
-      const text = messageJson(ResponseHeader, header).text.slice(1, -1);
-      return `{${text}${text === '' ? '' : ','}${goJson(members).slice(1)}`;
-    },
+    json: () => messageJson(ResponseHeader, header, { after: members }),
     protobuf: () => ResponseHeader.encode(header),
   };
 }
@@ -77,7 +75,7 @@ export function timeToLiveRendering(
     fields: (out) => {
       idAndTtl(out, response, isHex);
       out.line(`"GrantedTTL" : ${grantedTtl}`);
-      for (const key of keys) out.line(`"Key" : ${goQuote(key)}`);
+      for (const key of keys) out.field('Key').quoted(key).line();
     },
   };
 }

@@ -1,5 +1,5 @@
 import { etcdserverpb, type MessageCodec } from '@quorate/api';
-import { goJson, messageJson, RawJson } from '../../command-line/go-json.ts';
+import { goJson, type Json, messageJson } from '../../command-line/go-json.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import type { Rendering } from '../../command-line/output.ts';
 import type { Table } from '../../command-line/table.ts';
@@ -63,8 +63,9 @@ function memberTable(members: readonly Member[]): Table {
 }
 
 /** With `--hex` the ids in JSON are texts. */
-function hexJson({ header, member, members }: MembersResponse): string {
-  const hexMember = (one: Member): RawJson => withHexId(messageJson(etcdserverpb.Member, { ...one, id: 0n }), one.id);
+function hexJson({ header, member, members }: MembersResponse): Json {
+  const hexMember = (one: Member): Json =>
+    messageJson(etcdserverpb.Member, { ...one, id: 0n }, { before: { ID: one.id.toString(16) } });
   return goJson({
     header: {
       cluster_id: (header?.clusterId ?? 0n).toString(16),
@@ -75,9 +76,4 @@ function hexJson({ header, member, members }: MembersResponse): string {
     member: member && hexMember(member),
     members: members.map(hexMember),
   });
-}
-
-function withHexId({ text }: RawJson, id: bigint): RawJson {
-  const rest = text.slice(1);
-  return new RawJson(`{"ID":"${id.toString(16)}"${rest === '}' ? '' : ','}${rest}`);
 }

@@ -1,6 +1,7 @@
 import type { etcdserverpb, MessageCodec } from '@quorate/api';
+import type { ByteText } from '../../command-line/byte-text.ts';
 import { messageJson } from '../../command-line/go-json.ts';
-import type { ByteText, Rendering } from '../../command-line/output.ts';
+import type { Rendering } from '../../command-line/output.ts';
 
 /** A response of the API with its header. */
 export interface Response {
@@ -13,7 +14,7 @@ export function responseRendering<Message extends object>(
   message: Message,
   texts: Pick<Rendering, 'simple' | 'fields' | 'table'>,
 ): Rendering {
-  return { json: () => messageJson(type, message).text, protobuf: () => type.encode(message), ...texts };
+  return { json: () => messageJson(type, message), protobuf: () => type.encode(message), ...texts };
 }
 
 /** Writes the header in the format `fields`. */

@@ -1,8 +1,9 @@
 import { authpb, type etcdserverpb, prefixRangeEnd, services } from '@quorate/api';
 import { badArguments, badUsage, onlyArgument } from '../../command-line/arguments.ts';
+import type { ByteText } from '../../command-line/byte-text.ts';
 import type { Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import type { ByteText, Rendering } from '../../command-line/output.ts';
+import type { Rendering } from '../../command-line/output.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
 import { changeAccess } from './auth.ts';
