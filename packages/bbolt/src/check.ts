@@ -1,6 +1,6 @@
 import { copyBytes, type DiskFile, messageOf, readUint16LE, readUint32LE } from '@quorate/base';
 import { bucketHeaderBytes, decodeBucketHeader } from './bucket-header.ts';
-import { FileWindow } from './file-window.ts';
+import { bytesToLoad, FileWindow } from './file-window.ts';
 import { compareSpans, type Page, PageFlag, parseInlinePage, parsePage } from './page.ts';
 import type { PageChecksums } from './page-checksums.ts';
 import { PageSet } from './page-set.ts';
@@ -74,7 +74,7 @@ class Check {
   }
 
   async run(): Promise<CheckReport> {
-    const { rootId, freeIds, freelist, highWaterMark } = this.source;
+    const { rootId, freeIds, freelist, highWaterMark, pageSize } = this.source;
     for (const id of freeIds ?? []) if (!this.free.add(id)) this.error(`page ${id}: already freed`);
     if (freelist !== undefined) this.markUsed(freelist.id, freelist.slots);
     this.next.push({ id: rootId, isRoot: true, depth: 0, low: undefined, high: undefined, bucket: 0 });
@@ -82,8 +82,18 @@ class Check {
     while (this.next.length > 0) {
       const level = this.next.sort((a, b) => a.id - b.id);
       this.next = [];
+      const ids = new PageSet(highWaterMark);
+      for (const { id } of level) if (id < highWaterMark) ids.add(id);
       for (const visit of level) {
-        await this.visitPage(visit, window);
+        const position = visit.id * pageSize;
+        const head =
+          window.view(position, pageSize) ??
+          (await window.load(position, pageSize, bytesToLoad(ids, visit.id, pageSize)));
+        const slots = head.length < pageSize ? 1 : readUint32LE(head, 12) + 1;
+        if (this.markUsed(visit.id, slots)) {
+          const size = slots * pageSize;
+          this.visitPage(visit, window.view(position, size) ?? (await window.load(position, size)), size);
+        }
         if (this.slice.spent()) await this.slice.rest();
       }
     }
@@ -96,14 +106,9 @@ class Check {
     return { errors, warnings, buckets: buckets - 1, pairs, reachablePages: this.used.size };
   }
 
-  private async visitPage(visit: Visit, window: FileWindow): Promise<void> {
-    const { pageSize, highWaterMark } = this.source;
+  private visitPage(visit: Visit, bytes: Uint8Array, size: number): void {
+    const { highWaterMark } = this.source;
     const { id } = visit;
-    const head = window.view(id * pageSize, pageSize) ?? (await window.load(id * pageSize, pageSize));
-    const slots = head.length < pageSize ? 1 : readUint32LE(head, 12) + 1;
-    if (!this.markUsed(id, slots)) return;
-    const size = slots * pageSize;
-    const bytes = window.view(id * pageSize, size) ?? (await window.load(id * pageSize, size));
     if (bytes.length < size) {
       this.error(`page ${id}: the file ends before it`);
       return;
@@ -167,8 +172,12 @@ class Check {
   }
 
   private checkOrder(page: Page, { low, high }: Visit): void {
+    const { bytes } = page;
     for (let i = 0; i + 1 < page.count; i++) {
-      if (compareKeys(page, i, keyBytes(page, i + 1)) >= 0)
+      if (
+        compareSpans(bytes, page.keyStart(i), page.keyLength(i), bytes, page.keyStart(i + 1), page.keyLength(i + 1)) >=
+        0
+      )
         this.error(`page ${page.id}: key ${i + 1} is not behind key ${i}`);
     }
     if (page.count === 0) return;

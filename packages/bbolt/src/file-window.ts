@@ -1,6 +1,8 @@
 import { allocateUnsafe, type DiskFile } from '@quorate/base';
 
 export const windowBytes = 1024 * 1024;
+/** Reading this many bytes that are not needed costs about as much as a further read. */
+const gapBytesMax = 128 * 1024;
 
 /** Reads a file in large, mostly sequential pieces, asynchronously. */
 export class FileWindow {
@@ -36,4 +38,16 @@ export class FileWindow {
     }
     return this.bytes.subarray(0, Math.min(length, this.length));
   }
+}
+
+/**
+ * Returns the size of a read that begins at page `id`, and includes the pages of the level that follow closely.
+ * Branches are spread over the whole file, so a whole window for each branch would read the file once more.
+ */
+export function bytesToLoad(level: { has(id: number): boolean }, id: number, pageSize: number): number {
+  let last = id;
+  for (let next = id + 1; (next - id) * pageSize < windowBytes && (next - last) * pageSize <= gapBytesMax; next++) {
+    if (level.has(next)) last = next;
+  }
+  return (last - id + 1) * pageSize;
 }

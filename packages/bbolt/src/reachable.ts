@@ -1,6 +1,6 @@
 import { type DiskFile, readUint16LE, readUint32LE } from '@quorate/base';
 import { bucketHeaderBytes, decodeBucketHeader } from './bucket-header.ts';
-import { FileWindow, windowBytes } from './file-window.ts';
+import { bytesToLoad, FileWindow } from './file-window.ts';
 import {
   bucketElementFlag,
   corruptPage,
@@ -13,9 +13,6 @@ import {
 } from './page.ts';
 import { PageSet } from './page-set.ts';
 import type { Slice } from './slice.ts';
-
-/** Reading this many bytes that are not needed costs about as much as a further read. */
-const gapBytesMax = 128 * 1024;
 
 export interface ScanSource {
   readonly file: DiskFile;
@@ -67,18 +64,6 @@ export async function reachablePages(
     level = next;
   }
   return pages;
-}
-
-/**
- * Returns the size of a read that begins at page `id`, and includes the pages of the level that follow closely.
- * Branches are spread over the whole file, so a whole window for each branch would read the file once more.
- */
-function bytesToLoad(level: PageSet, id: number, pageSize: number): number {
-  let last = id;
-  for (let next = id + 1; (next - id) * pageSize < windowBytes && (next - last) * pageSize <= gapBytesMax; next++) {
-    if (level.has(next)) last = next;
-  }
-  return (last - id + 1) * pageSize;
 }
 
 function addReference(level: PageSet, id: number, highWaterMark: number): void {

@@ -100,7 +100,7 @@ class Summary {
     const { slice } = this;
     const hasRevisions = compareBytes(name, bucketNameBytes[BucketId.key] as Uint8Array) === 0;
     this.hash = crc32c(this.hash, name);
-    const cursor = this.transaction.scan(name)?.cursor();
+    const cursor = this.transaction.scan(name, true)?.cursor();
     if (cursor === undefined) return;
     for (let found = cursor.first(); found; found = cursor.next()) {
       const { keySource, keyStart, keyLength, value = emptyBytes } = cursor;

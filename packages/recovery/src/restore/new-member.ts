@@ -86,8 +86,14 @@ export async function writeMembership(
 }
 
 /** Returns the revision of the last record in a database file, to which a bump is added. */
-export async function readLastRevision(deps: NewMemberDeps, path: string): Promise<number> {
-  const database = await openCopy(deps, path);
+export function readLastRevision(deps: NewMemberDeps, path: string): Promise<number> {
+  // Opening for writing reads the whole file. It is needed only for an empty file, and to say what is damaged.
+  return Database.open(deps, path, { readOnly: true })
+    .then(readAndClose)
+    .catch(() => openCopy(deps, path).then(readAndClose));
+}
+
+async function readAndClose(database: Database): Promise<number> {
   const transaction = database.beginRead();
   try {
     return lastRevisionOf(transaction);
