@@ -2,8 +2,9 @@
 // third of the time that the several hundred modules of the packages take.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleQuickFiles, bundleWithCommand, writeBundle } from './bundling.mjs';
+import { bundleWithCommand, writeBundle } from './bundling.mjs';
 import { root } from './checkout.mjs';
+import { bundleQuickFiles } from './quick-files.mjs';
 import { bundlePage, pages } from './web-pages.mjs';
 
 export async function bundleCommand() {

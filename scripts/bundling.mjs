@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin, SourceMap } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { build, transform } from 'esbuild';
+import { build } from 'esbuild';
 import { root } from './checkout.mjs';
 import { sourceOf } from './portable.mjs';
 
@@ -130,7 +130,7 @@ const embeddedWorkers = (inputs = []) => ({
 /** The package `ws` would look for native modules. */
 const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 const commonJsDefines = { ...withoutNativeModules, 'import.meta.url': 'fileUrl' };
-const fileUrlBanner = "const fileUrl = require('node:url').pathToFileURL(__filename).href;\n";
+export const fileUrlBanner = "const fileUrl = require('node:url').pathToFileURL(__filename).href;\n";
 
 /**
  * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names
@@ -258,14 +258,14 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
  * reads the file.
  * @param {string} code
  */
-function toAscii(code) {
+export function toAscii(code) {
   return Buffer.from(
     code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
   );
 }
 
 /** @param {Buffer} code */
-const digestOf = (code) => createHash('sha256').update(code).digest('hex').slice(0, 16);
+export const digestOf = (code) => createHash('sha256').update(code).digest('hex').slice(0, 16);
 
 /**
  * Bundles entry points that include the command. A member gets one CommonJS file, which it loads with the compiled code
@@ -301,29 +301,22 @@ export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)
 }
 
 /**
- * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules
- * of the whole command: the first one loads the compiled code of the second one. A third file has the plan of the
- * launchers.
- * @returns {Promise<Record<string, Buffer>>}
+ * Splits a program into minified modules for join-chunks.mjs. They need {@link fileUrlBanner}.
+ * @param {string} entryPoint
+ * @param {import('esbuild').Plugin[]} plugins
  */
-export async function bundleQuickFiles() {
-  const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
-  // Short names save a quarter of the file, which every start reads.
-  const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node26' })).code);
-  const loader = `import { openCacheFolder } from './packages/cli/src/compile-cache.ts';
-import { loadCompiled } from './packages/cli/src/load-compiled.ts';
-const path = \`\${__dirname}/ctl-commands.cjs\`;
-const loaded = loadCompiled({ path, tag: 'ctl-${digestOf(commands)}', cacheFolder: openCacheFolder() });
-process.once('exit', loaded.saveCode);
-loaded.exports.run();`;
-  const planner = ['launch-plan', 'relaunch', 'signal-policy']
-    .map((name) => `export * from './packages/cli/src/${name}.ts';`)
-    .join('');
-  return {
-    'ctl.cjs': await bundleCommonJs(loader),
-    'ctl-commands.cjs': commands,
-    'launch-plan.cjs': await bundleCommonJs(planner),
-  };
+export async function bundleChunks(entryPoint, plugins) {
+  const { outputFiles } = await bundle({
+    ...forNode,
+    entryPoints: [entryPoint],
+    outdir: 'chunks',
+    splitting: true,
+    format: 'esm',
+    minify: true,
+    define: commonJsDefines,
+    plugins: [...plugins, embeddedWorkers()],
+  });
+  return outputFiles;
 }
 
 /**

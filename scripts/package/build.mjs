@@ -1,8 +1,9 @@
 // Builds the package `quorate`: the member for programs, the command, and their types.
 import { cpSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { bundleCommonJs, bundleQuickFiles, bundleWithCommand, replaceFile } from '../bundling.mjs';
+import { bundleCommonJs, bundleWithCommand, replaceFile } from '../bundling.mjs';
 import { root } from '../checkout.mjs';
+import { bundleQuickFiles } from '../quick-files.mjs';
 import { bundlePage, pages } from '../web-pages.mjs';
 import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
 import { directImports } from './direct-imports.mjs';

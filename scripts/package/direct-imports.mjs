@@ -6,9 +6,12 @@ import { workspaceExport } from '../bundling.mjs';
 import { root } from '../checkout.mjs';
 import { sourceOf } from '../portable.mjs';
 
-const workspaceImport = /^import \{([^}]*)\} from '(@quorate\/[^']+)';/gm;
+const workspaceImport = /^import \{([^}]*)\} from '(@?quorate\/[^']+)';/gm;
 const reexport = /^export (?:\*|\* as (\w+)|\{([^}]*)\}) from '(\.[^']+)';/gm;
 const declaration = /^export (?:async |abstract )?(?:const|class|function\*?) (\w+)/gm;
+
+/** @param {string} name the name of a package */
+const folderOf = (name) => (name === 'quorate' ? 'server' : name.replace('@quorate/', ''));
 
 /** Splits the text between the braces of an import or an export, and omits the types. @param {string} list */
 const itemsOf = (list) =>
@@ -46,7 +49,7 @@ export const directImports = (name) => ({
   setup({ initialOptions, onLoad }) {
     if (!initialOptions.splitting) return;
     const { dependencies } = JSON.parse(readFileSync(join(root, 'packages', name, 'package.json'), 'utf8'));
-    const folders = [name, ...Object.keys(dependencies).map((dependency) => dependency.replace('@quorate/', ''))];
+    const folders = [name, ...Object.keys(dependencies).map(folderOf)];
     const sources = folders.map((folder) => join(root, 'packages', folder, 'src') + sep);
     /** @type {Map<string, ReturnType<typeof originsOf>>} */
     const indexes = new Map();

@@ -1,12 +1,22 @@
 import { type BlockUpdate, blockBytes, makeBlockUpdate } from './crc32c-wasm.ts';
 
-/**
- * The tables for CRC-32C (Castagnoli, reflected polynomial 0x82F63B78; RFC 3720 B.4), stored one after the other. Table
- * `n` contains the checksums of one byte with `n` zero bytes after it.
- */
-const tables = makeTables();
+interface Prepared {
+  /**
+   * The tables for CRC-32C (Castagnoli, reflected polynomial 0x82F63B78; RFC 3720 B.4), stored one after the other.
+   * Table `n` contains the checksums of one byte with `n` zero bytes after it.
+   */
+  readonly tables: Int32Array;
+  readonly updateBlocks: BlockUpdate | undefined;
+}
 
-const updateBlocks = ifRight(makeBlockUpdate(tables));
+/** The first checksum sets this, because most short programs need none. */
+let prepared: Prepared | undefined;
+
+function prepare(): Prepared {
+  const tables = makeTables();
+  return { tables, updateBlocks: ifRight(makeBlockUpdate(tables)) };
+}
+
 /** Shorter input is faster without the call. */
 const updateBytesMin = 256;
 
@@ -37,7 +47,8 @@ function makeTables(): Int32Array {
  * @returns an unsigned 32-bit number.
  */
 export function crc32c(previous: number, bytes: Uint8Array, start = 0, end: number = bytes.length): number {
-  const t = tables;
+  prepared ??= prepare();
+  const { tables: t, updateBlocks } = prepared;
   let crc = ~previous;
   let i = start;
   if (updateBlocks !== undefined && end - start >= updateBytesMin) {

@@ -4,8 +4,8 @@ const { existsSync } = require('node:fs');
 const { basename, join } = require('node:path');
 
 const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
-const isCtl = (/** @type {string[]} */ [command]) => command === 'ctl' || command === 'etcdctl';
-const mainOf = (/** @type {string[]} */ args) => join(bundle, isCtl(args) ? 'ctl.cjs' : 'main.js');
+const isTool = (/** @type {string[]} */ [command]) => /^(etcd)?[cu]tl$/.test(command ?? '');
+const mainOf = (/** @type {string[]} */ args) => join(bundle, isTool(args) ? 'ctl.cjs' : 'main.js');
 
 /** @returns {typeof import('../src/launch-plan.ts') & typeof import('../src/relaunch.ts') & typeof import('../src/signal-policy.ts')} */
 function loadPlanner() {
@@ -26,7 +26,7 @@ exports.launch = (name) => {
   const program = [name, basename(process.argv[1])].find((one) => /^etcd(ctl|utl)?$/.test(one));
   if (program !== undefined) process.argv.splice(2, 0, program);
   const args = process.argv.slice(2);
-  if (isCtl(args) && !process.env.QUORATE_NODE_OPTIONS) return require(mainOf(args));
+  if (isTool(args) && !process.env.QUORATE_NODE_OPTIONS) return require(mainOf(args));
   const { planLaunch, canRelaunch, relaunch, ignoreSignals } = loadPlanner();
   ignoreSignals();
   const plan = planLaunch(

@@ -6,7 +6,7 @@ import { Script } from 'node:vm';
 import { crc32 } from 'node:zlib';
 
 export interface CompiledFile {
-  /** The path of a CommonJS file. */
+  /** The path of a CommonJS file in ASCII. */
   readonly path: string;
   /** Changes with the contents of the file, because V8 compares only their length. */
   readonly tag: string;
@@ -37,7 +37,7 @@ export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedMo
   const name = `${tag}-${process.version}-${process.arch}${hasGuard ? '-gc' : ''}`;
   const cacheFile = cacheFolder === undefined ? undefined : join(cacheFolder, name);
   const cachedData = cacheFile === undefined ? undefined : readCode(cacheFile, path);
-  const source = `(function (exports, require, module, __filename, __dirname) {'use strict';${readFileSync(path, 'utf8')}\n})`;
+  const source = `(function (exports, require, module, __filename, __dirname) {'use strict';${readFileSync(path, 'latin1')}\n})`;
   const script = new Script(source, { filename: pathToFileURL(path).href, ...(cachedData && { cachedData }) });
   // V8 rejects the code of another version, or of other options of Node.js.
   let isSaved = script.cachedDataRejected === false;

@@ -37,16 +37,11 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
       return (await import('./backup/main.ts')).runBackup(rest, program);
     case 'cert':
       return (await import('./cert/main.ts')).runCert(rest, program);
-    // The launcher adds the names of etcd's tools when it is started under them.
     case 'ctl':
     case 'etcdctl':
-      return (await import('./ctl/main.ts')).runCtl(command === 'ctl' ? 'quorate ctl' : command, rest, program);
     case 'utl':
-    case 'etcdutl': {
-      const { runUtl } = await import('./utl/main.ts');
-      const loadCtl = async () => (await import('./ctl/main.ts')).tree;
-      return runUtl(command === 'utl' ? 'quorate utl' : command, rest, program, loadCtl);
-    }
+    case 'etcdutl':
+      return (await import('./run-tool.ts')).runTool(command, rest, program);
     case 'help':
       return (await import('./help.ts')).runHelp(rest, program, (other) => runQuorate(other, program));
     default: {

@@ -210,7 +210,9 @@ export class Balancer {
   private connect(): void {
     if (this.isClosed || this.used !== undefined || this.attempts.size > 0 || this.nextTimer !== undefined) return;
     const nowMs = this.clock.nowMs();
-    const shuffled = this.endpoints.map((endpoint) => ({ endpoint, order: nextBelow(this.random, 2 ** 30) }));
+    // A short program with one endpoint need not load the system's random source.
+    const draw = () => (this.endpoints.length > 1 ? nextBelow(this.random, 2 ** 30) : 0);
+    const shuffled = this.endpoints.map((endpoint) => ({ endpoint, order: draw() }));
     const rank = ({ avoidUntilMs }: Endpoint) => (avoidUntilMs > nowMs ? avoidUntilMs : 0);
     shuffled.sort((a, b) => rank(a.endpoint) - rank(b.endpoint) || a.order - b.order);
     this.untried = shuffled.map(({ endpoint }) => endpoint);

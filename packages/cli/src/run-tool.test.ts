@@ -4,9 +4,9 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { programOnPath, skipWithout } from '@quorate/harness';
-import { startInMemory } from '../testing/servers.ts';
+import { startInMemory } from './testing/servers.ts';
 
-const launcher = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
+const launcher = fileURLToPath(new URL('../bin/quorate', import.meta.url));
 const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 /** Runs a shell script with a new member, and with the command in `$QUORATE`. @returns what it prints */

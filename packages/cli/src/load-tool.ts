@@ -1,0 +1,20 @@
+import { openCacheFolder } from './compile-cache.ts';
+import { loadCompiled } from './load-compiled.ts';
+import type * as tool from './run-tool.ts';
+
+/**
+ * Each of these commands has compiled code of its own, and the others share theirs. The code that another command has
+ * saved would lack functions, and would have many that only take time to load.
+ */
+const frequentCommands = ['get', 'put', 'del', 'txn', 'lease', 'member', 'endpoint', 'snapshot', 'hashkv'];
+
+/** Runs the bundle of run-tool.ts with the compiled code of an earlier run. */
+export function loadTool(path: string, digest: string): void {
+  const [name = '', ...args] = process.argv.slice(2);
+  const command = args.find((word) => frequentCommands.includes(word)) ?? 'other';
+  const tag = `${name.endsWith('utl') ? 'utl' : 'ctl'}-${command}-${digest}`;
+  const { exports, saveCode } = loadCompiled({ path, tag, cacheFolder: openCacheFolder() });
+  // A command that has failed has not compiled all that it needs.
+  process.once('exit', (code) => code === 0 && saveCode());
+  void (exports as typeof tool).runOwnTool();
+}
