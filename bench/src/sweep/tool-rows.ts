@@ -1,14 +1,8 @@
 import type { Row } from './row.ts';
+import { toolClusterRows } from './tool-cluster-rows.ts';
+import { toolExtraRows } from './tool-extra-rows.ts';
+import { toolFileRows } from './tool-file-rows.ts';
+import { toolKeyRows } from './tool-key-rows.ts';
 
-export const toolRows: readonly Row[] = [
-  {
-    name: 'ctl: get -w fields',
-    covers: ['ctl get -w fields'],
-    subject: 'tool',
-    size: 1000,
-    async setUp(scene) {
-      await scene.fill(scene.size, { versions: 1 });
-      return { run: () => scene.runTool('etcdctl', ['get', '--prefix', scene.prefix, '-w', 'fields']) };
-    },
-  },
-];
+/** The rows of `ctl` and `utl`. They cover names such as `ctl lease list -w json`. */
+export const toolRows: readonly Row[] = [...toolKeyRows, ...toolClusterRows, ...toolFileRows, ...toolExtraRows];

@@ -1,12 +1,31 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RunOptions, run, type ToolName, toolProgram } from '@quorate/harness';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Child, type RunOptions, type ToolName, toolProgram } from '@quorate/harness';
 import { median } from '../rows.ts';
 
-export type ToolOptions = Pick<RunOptions, 'stdin' | 'env'>;
+export interface ToolOptions extends Pick<RunOptions, 'stdin' | 'env'> {
+  /** The exit codes that are no failure. The default is 0. */
+  readonly exitCodes?: readonly number[];
+  /** A command that never ends by itself is killed when this resolves. The signal aborts if it has ended before. */
+  readonly stopAfter?: (stdout: Readable, signal: AbortSignal) => Promise<void>;
+}
+
+/** Returns a `stopAfter` that waits for an ASCII text in the output. */
+export const printed = (text: string) => (stdout: Readable) =>
+  new Promise<void>((resolve) => {
+    let tail = '';
+    stdout.on('data', (chunk: Buffer) => {
+      tail = tail.slice(-text.length) + chunk.toString('latin1');
+      if (tail.includes(text)) resolve();
+    });
+  });
 
 const timeoutMs = 120_000;
 const bareStarts = 9;
+/** GNU time ends with this code if its program was killed. */
+const killedCode = 137;
 
 /** Runs the tools of etcd or of Quorate, and adds up what they use. */
 export class ToolRuns {
@@ -48,14 +67,25 @@ export class ToolRuns {
   }
 
   private async measure(command: readonly string[], options: ToolOptions) {
-    const memoryFile = join(this.directory, 'memory');
+    const { stdin = '', env, stopAfter, exitCodes = [stopAfter ? killedCode : 0] } = options;
+    const [memoryFile, pidFile] = [join(this.directory, 'memory'), join(this.directory, 'pid')];
     // GNU time has the memory, but only Bash has the time in milliseconds.
-    const script = 'TIMEFORMAT="%3U %3S"; time command time --format=%M --output="$0" "$@"';
-    const { stdout, stderr, exit } = await run('bash', ['-c', script, memoryFile, ...command], {
-      ...options,
-      timeoutMs,
+    const script = 'TIMEFORMAT="%3U %3S"; time command time --quiet --format=%M --output="$0" "$@"';
+    const notePid = stopAfter ? ['sh', '-c', 'echo $$ > "$0"; exec "$@"', pidFile] : [];
+    const child = new Child('bash', ['-c', script, memoryFile, ...notePid, ...command], { env });
+    child.process.stdin.end(stdin);
+    const ended = new AbortController();
+    const exited = child.expectExit();
+    const timeout = sleep(timeoutMs, 'timeout', { signal: ended.signal });
+    const stopped = stopAfter ? [stopAfter(child.process.stdout, ended.signal)] : [];
+    const first = await Promise.race([exited, timeout, ...stopped]).finally(() => {
+      ended.abort();
+      if (child.exit === undefined) process.kill(stopAfter ? Number(readFileSync(pidFile, 'utf8')) : child.pid, 'SIGKILL');
     });
-    if (exit !== 0) throw new Error(`${command.join(' ').slice(0, 200)} ended with ${exit}: ${stderr.slice(-500)}`);
+    const exit = first ?? (await exited);
+    const { stdout, stderr } = child;
+    if (typeof exit !== 'number' || !exitCodes.includes(exit))
+      throw new Error(`${command.join(' ').slice(0, 200)} ended with ${exit}: ${stderr.slice(-500)}`);
     const [, user, system] = /([\d.]+) ([\d.]+)\n$/.exec(stderr.replaceAll(',', '.')) ?? [];
     const peakBytes = Number(readFileSync(memoryFile, 'utf8')) * 1024;
     return { stdout, cpuMs: (Number(user) + Number(system)) * 1000, peakBytes };

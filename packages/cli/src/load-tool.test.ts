@@ -44,10 +44,10 @@ test('only a get that succeeds saves the code for later ones', async () => {
   const { run, savedCode } = copyTools();
   await assert.rejects(run('ctl', 'get'));
   assert.deepEqual(savedCode(), []);
-  await run('ctl', 'version');
+  await run('ctl', 'get', '--help');
   await run('utl', 'version');
   assert.deepEqual(
     savedCode().map(({ name }) => name.split('-', 2).join(' ')),
-    ['ctl other', 'utl other'],
+    ['ctl help', 'utl help'],
   );
 });

@@ -6,12 +6,15 @@ import type * as tool from './run-tool.ts';
  * Each of these commands has compiled code of its own, and the others share theirs. The code that another command has
  * saved would lack functions, and would have many that only take time to load.
  */
-const frequentCommands = ['get', 'put', 'del', 'txn', 'lease', 'member', 'endpoint', 'snapshot', 'hashkv'];
+const frequentCommands = ['get', 'put', 'del', 'txn', 'lease', 'member', 'endpoint', 'snapshot', 'hashkv', 'doctor'];
+/** These commands print a text, and compile none of the code that the other commands share. */
+const helpCommands = ['help', 'options', 'version', 'completion', '__complete'];
 
 /** Runs the bundle of run-tool.ts with the compiled code of an earlier run. */
 export function loadTool(path: string, digest: string): void {
   const [name = '', ...args] = process.argv.slice(2);
-  const command = args.find((word) => frequentCommands.includes(word)) ?? 'other';
+  const isHelp = args.length === 0 || helpCommands.includes(args[0] ?? '') || args.includes('--help') || args.includes('-h');
+  const command = isHelp ? 'help' : (args.find((word) => frequentCommands.includes(word)) ?? 'other');
   const tag = `${name.endsWith('utl') ? 'utl' : 'ctl'}-${command}-${digest}`;
   const { exports, saveCode } = loadCompiled({ path, tag, cacheFolder: openCacheFolder() });
   // A command that has failed has not compiled all that it needs.
