@@ -21,11 +21,11 @@ async function changeMembers(scene: Scene): Promise<void> {
   await ctl(scene, 'member', 'remove', id);
 }
 
-/** A real downgrade would change the member for all later rows, so the member rejects two of the requests. */
+/** A real downgrade would change the member for all later rows, so the row asks for a version that the member rejects. */
 async function downgrade(scene: Scene): Promise<void> {
   await ctl(scene, 'downgrade', 'validate', '3.6');
   await rejected(scene, 'downgrade', 'enable', '3.1');
-  await rejected(scene, 'downgrade', 'cancel');
+  await ctl(scene, 'downgrade', 'cancel');
 }
 
 /** The leader hands over to itself. */
