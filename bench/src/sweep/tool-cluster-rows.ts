@@ -21,7 +21,9 @@ async function changeMembers(scene: Scene): Promise<void> {
   await ctl(scene, 'member', 'remove', id);
 }
 
-/** A real downgrade would change the member for all later rows, so the row asks for a version that the member rejects. */
+/**
+ * A real downgrade would change the member for all later rows, so the row asks for a version that the member rejects.
+ */
 async function downgrade(scene: Scene): Promise<void> {
   await ctl(scene, 'downgrade', 'validate', '3.6');
   await rejected(scene, 'downgrade', 'enable', '3.1');

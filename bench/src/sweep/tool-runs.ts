@@ -80,7 +80,8 @@ export class ToolRuns {
     const stopped = stopAfter ? [stopAfter(child.process.stdout, ended.signal)] : [];
     const first = await Promise.race([exited, timeout, ...stopped]).finally(() => {
       ended.abort();
-      if (child.exit === undefined) process.kill(stopAfter ? Number(readFileSync(pidFile, 'utf8')) : child.pid, 'SIGKILL');
+      if (child.exit === undefined)
+        process.kill(stopAfter ? Number(readFileSync(pidFile, 'utf8')) : child.pid, 'SIGKILL');
     });
     const exit = first ?? (await exited);
     const { stdout, stderr } = child;

@@ -13,7 +13,8 @@ const helpCommands = ['help', 'options', 'version', 'completion', '__complete'];
 /** Runs the bundle of run-tool.ts with the compiled code of an earlier run. */
 export function loadTool(path: string, digest: string): void {
   const [name = '', ...args] = process.argv.slice(2);
-  const isHelp = args.length === 0 || helpCommands.includes(args[0] ?? '') || args.includes('--help') || args.includes('-h');
+  const isHelp =
+    args.length === 0 || helpCommands.includes(args[0] ?? '') || args.includes('--help') || args.includes('-h');
   const command = isHelp ? 'help' : (args.find((word) => frequentCommands.includes(word)) ?? 'other');
   const tag = `${name.endsWith('utl') ? 'utl' : 'ctl'}-${command}-${digest}`;
   const { exports, saveCode } = loadCompiled({ path, tag, cacheFolder: openCacheFolder() });
