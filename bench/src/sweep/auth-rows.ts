@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { authpb, services } from '@quorate/api';
 import { watchCreation } from './requests.ts';
 import type { Row } from './row.ts';
-import { repeat, type Scene, times } from './scene.ts';
+import { repeat, times } from './repeat.ts';
+import { type Scene } from './scene.ts';
 import type { Wire } from './wire.ts';
 
 const {

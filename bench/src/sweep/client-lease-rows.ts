@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { burst, type ClientRow, connectTo, methodsOf } from './client-row.ts';
-import { repeat } from './scene.ts';
+import { repeat } from './repeat.ts';
 
 const ttlSeconds = 600;
 

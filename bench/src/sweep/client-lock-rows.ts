@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Candidate, Client } from '@quorate/client';
 import { burst, type ClientRow, methodsOf } from './client-row.ts';
-import { repeat } from './scene.ts';
+import { repeat } from './repeat.ts';
 
 const ttlSeconds = 600;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { compare, json, op } from '@quorate/client';
 import { type ClientRow, methodsOf } from './client-row.ts';
-import { repeat, times } from './scene.ts';
+import { repeat, times } from './repeat.ts';
 
 export const transactionRows: readonly ClientRow[] = [
   {

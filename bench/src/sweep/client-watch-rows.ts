@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { KeyEvent, Watch } from '@quorate/client';
 import { burst, type ClientRow, methodsOf } from './client-row.ts';
-import { repeat } from './scene.ts';
+import { repeat } from './repeat.ts';
 
 /** Returns a row that reads past changes. `read` returns when it has seen `count` events. */
 const historyRow = (

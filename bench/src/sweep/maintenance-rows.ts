@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, type Init, loadMethods, type Method, services } from '@quorate/api';
 import { freePort } from '@quorate/harness';
-import type { Interface, Row } from './row.ts';
-import { repeat, type Scene } from './scene.ts';
+import type { Row } from './row.ts';
+import type { Interface } from './wire.ts';
+import { repeat } from './repeat.ts';
+import { type Scene } from './scene.ts';
 import type { Shape } from './shape.ts';
 import type { Wire } from './wire.ts';
 

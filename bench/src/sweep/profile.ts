@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { removeScratchDir, scratchDir, sleep } from '@quorate/harness';
-import type { Interface, Operation, Row } from './row.ts';
+import type { Operation, Row } from './row.ts';
+import type { Interface } from './wire.ts';
 import type { Stage } from './stage.ts';
 
 const shownFunctions = 5;

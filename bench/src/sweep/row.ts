@@ -1,9 +1,6 @@
 import type { Scene } from './scene.ts';
 import type { Shape } from './shape.ts';
-import type { Wire } from './wire.ts';
-
-/** The ways in which a request reaches a member. */
-export type Interface = 'grpc' | 'json' | 'proxy';
+import type { Interface, Wire } from './wire.ts';
 
 /** An operation that the sweep times at two sizes, with etcd and with Quorate. */
 export interface Row {

@@ -2,6 +2,7 @@ import { type etcdserverpb, prefixRangeEnd, services } from '@quorate/api';
 import { CleanupStack, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { removeScratchDir, scratchDir, type ToolName } from '@quorate/harness';
 import type { Server } from '../servers.ts';
+import { repeat, times } from './repeat.ts';
 import { puts } from './requests.ts';
 import type { Shape } from './shape.ts';
 import type { Stage } from './stage.ts';
@@ -12,18 +13,6 @@ const putsPerTxnMax = 100;
 const txnBytesMax = 1_000_000;
 const leaseTtlSeconds = 3600;
 const noiseBytes = 1 << 18;
-
-/** Calls `send` with each number below `count`, with a limited number of calls at a time. */
-export async function repeat(count: number, send: (i: number) => Promise<unknown>, atOnce = 16): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < count) await send(next++);
-  };
-  await Promise.all(Array.from({ length: Math.min(atOnce, count) }, work));
-}
-
-export const times = <T>(count: number, make: (i: number) => T): T[] =>
-  Array.from({ length: count }, (_, i) => make(i));
 
 /** One size of one row on one member. All keys and values are printable ASCII. */
 export class Scene {

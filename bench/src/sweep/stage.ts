@@ -5,8 +5,8 @@ import { Child, freePort, removeScratchDir, scratchDir, serverProgram, waitUntil
 import { connect } from '../loads.ts';
 import { type Server, startServer } from '../servers.ts';
 import { jsonWire } from './json-wire.ts';
-import type { Interface } from './row.ts';
-import { repeat } from './scene.ts';
+import type { Interface } from './wire.ts';
+import { repeat } from './repeat.ts';
 import { ToolRuns } from './tool-runs.ts';
 import { grpcWire, type Wire } from './wire.ts';
 

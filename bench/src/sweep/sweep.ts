@@ -1,7 +1,8 @@
 import { type Cost, inScene, interfacesOf, measureScene } from './measure.ts';
 import { profileOperation } from './profile.ts';
 import { type Costs, formatReport, formatResult, heading, missesGoal, type Result } from './report.ts';
-import type { Interface, Row } from './row.ts';
+import type { Row } from './row.ts';
+import type { Interface } from './wire.ts';
 import { type Stage, startStage, type Target } from './stage.ts';
 
 export interface SweepOptions {

@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import type { Operation, Row } from './row.ts';
-import { repeat, type Scene } from './scene.ts';
+import { repeat } from './repeat.ts';
+import { type Scene } from './scene.ts';
 import { ctl, formatRows, listing, toolRow } from './tool-row.ts';
 
 const { Put } = services.KV.methods;

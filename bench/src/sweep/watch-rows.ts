@@ -2,7 +2,8 @@ import { etcdserverpb, type Init, prefixRangeEnd, services } from '@quorate/api'
 import { utf8ToBytes } from '@quorate/base';
 import { watchCreation } from './requests.ts';
 import type { Operation, Row } from './row.ts';
-import { repeat, type Scene, times } from './scene.ts';
+import { repeat, times } from './repeat.ts';
+import { type Scene } from './scene.ts';
 import type { Responses, Wire } from './wire.ts';
 
 type Creation = Init<etcdserverpb.WatchCreateRequest>;

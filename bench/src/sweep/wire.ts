@@ -2,6 +2,9 @@ import type { Init, Method } from '@quorate/api';
 import type { GrpcClient } from '@quorate/transport';
 import { call, type Metadata, openStream } from '../calls.ts';
 
+/** The ways in which a request reaches a member. */
+export type Interface = 'grpc' | 'json' | 'proxy';
+
 /** Sends requests through one interface. */
 export interface Wire {
   /** `HOST:PORT` of the member, or of the proxy. */
