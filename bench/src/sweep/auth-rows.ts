@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { authpb, services } from '@quorate/api';
+import { repeat, times } from './repeat.ts';
 import { watchCreation } from './requests.ts';
 import type { Row } from './row.ts';
-import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 import type { Wire } from './wire.ts';
 
 const {

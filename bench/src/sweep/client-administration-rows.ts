@@ -5,7 +5,7 @@ import { services } from '@quorate/api';
 import { connect } from '@quorate/client';
 import { burst, type ClientRow, connectTo, methodsOf } from './client-row.ts';
 import { repeat } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 const { Range } = services.KV.methods;
 const { Snapshot } = services.Maintenance.methods;

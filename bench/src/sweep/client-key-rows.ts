@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { bytes, json, type StandardSchema, storedJson } from '@quorate/client';
 import { burst, type ClientRow, methodsOf } from './client-row.ts';
 import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 interface Inventory {
   count: number;

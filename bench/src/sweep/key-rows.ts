@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, type Init, services } from '@quorate/api';
+import { repeat, times } from './repeat.ts';
 import { puts } from './requests.ts';
 import type { Row } from './row.ts';
-import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 import type { Shape } from './shape.ts';
 
 const { Compare, CompareResult, CompareTarget, RangeRequest, RequestOp, SortOrder, SortTarget } = etcdserverpb;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { services } from '@quorate/api';
-import type { Row } from './row.ts';
 import { repeat } from './repeat.ts';
+import type { Row } from './row.ts';
 
 const { LeaseGrant, LeaseKeepAlive, LeaseLeases, LeaseRevoke, LeaseTimeToLive } = services.Lease.methods;
 

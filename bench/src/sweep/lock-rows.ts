@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, services } from '@quorate/api';
+import { repeat, times } from './repeat.ts';
 import { watchCreation } from './requests.ts';
 import type { Operation, Row } from './row.ts';
-import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 import type { Wire } from './wire.ts';
 
 const { Lock, Unlock } = services.Lock.methods;

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, type Init, loadMethods, type Method, services } from '@quorate/api';
 import { freePort } from '@quorate/harness';
-import type { Row } from './row.ts';
-import type { Interface } from './wire.ts';
 import { repeat } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Row } from './row.ts';
+import type { Scene } from './scene.ts';
 import type { Shape } from './shape.ts';
-import type { Wire } from './wire.ts';
+import type { Interface, Wire } from './wire.ts';
 
 const { Alarm, Defragment, Downgrade, Hash, HashKV, MoveLeader, Snapshot, Status } = services.Maintenance.methods;
 const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster.methods;

@@ -3,13 +3,13 @@ import { services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { readDelays } from '../loop-delay.ts';
 import { exactCpuMs, readUsage, resetPeakBytes, watchRunningShare } from '../process-usage.ts';
+import { times } from './repeat.ts';
 import { watchCreation } from './requests.ts';
 import type { Operation, Row } from './row.ts';
-import type { Interface } from './wire.ts';
-import { times } from './repeat.ts';
 import { Scene } from './scene.ts';
 import { drawShape } from './shape.ts';
 import { clearStage, type Stage } from './stage.ts';
+import type { Interface } from './wire.ts';
 
 /** What one run of an operation costs. */
 export interface Cost {

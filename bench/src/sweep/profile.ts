@@ -3,8 +3,8 @@ import type { Profiler } from 'node:inspector';
 import { join } from 'node:path';
 import { removeScratchDir, scratchDir, sleep } from '@quorate/harness';
 import type { Operation, Row } from './row.ts';
-import type { Interface } from './wire.ts';
 import type { Stage } from './stage.ts';
+import type { Interface } from './wire.ts';
 
 const shownFunctions = 5;
 const profilerStartMs = 300;

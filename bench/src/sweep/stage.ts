@@ -5,9 +5,9 @@ import { Child, freePort, removeScratchDir, scratchDir, serverProgram, waitUntil
 import { connect } from '../loads.ts';
 import { type Server, startServer } from '../servers.ts';
 import { jsonWire } from './json-wire.ts';
-import type { Interface } from './wire.ts';
 import { repeat } from './repeat.ts';
 import { ToolRuns } from './tool-runs.ts';
+import type { Interface } from './wire.ts';
 import { grpcWire, type Wire } from './wire.ts';
 
 /** `limited` is Quorate with a memory limit. */

@@ -2,8 +2,8 @@ import { type Cost, inScene, interfacesOf, measureScene } from './measure.ts';
 import { profileOperation } from './profile.ts';
 import { type Costs, formatReport, formatResult, heading, missesGoal, type Result } from './report.ts';
 import type { Row } from './row.ts';
-import type { Interface } from './wire.ts';
 import { type Stage, startStage, type Target } from './stage.ts';
+import type { Interface } from './wire.ts';
 
 export interface SweepOptions {
   readonly seed: number;

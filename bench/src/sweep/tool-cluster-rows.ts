@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { authpb, services } from '@quorate/api';
-import type { Operation, Row } from './row.ts';
 import { repeat } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Operation, Row } from './row.ts';
+import type { Scene } from './scene.ts';
 import { ctl, fixedRow, formatRows, listing, responseFormats, sequenceRow, toolRow } from './tool-row.ts';
 
 const { RoleAdd, RoleGrantPermission, UserAdd, UserGrantRole } = services.Auth.methods;

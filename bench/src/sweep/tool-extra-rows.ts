@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import type { Operation, Row } from './row.ts';
 import { repeat } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Operation, Row } from './row.ts';
+import type { Scene } from './scene.ts';
 import { ctl, formatRows, listing, toolRow } from './tool-row.ts';
 
 const { Put } = services.KV.methods;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { prefixRangeEnd, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import type { Operation, Row } from './row.ts';
 import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Operation, Row } from './row.ts';
+import type { Scene } from './scene.ts';
 import { ctl, fixedRow, formatRows, listing, responseFormats, sequenceRow, toolRow } from './tool-row.ts';
 import { printed } from './tool-runs.ts';
 

@@ -1,9 +1,9 @@
 import { etcdserverpb, type Init, prefixRangeEnd, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { repeat, times } from './repeat.ts';
 import { watchCreation } from './requests.ts';
 import type { Operation, Row } from './row.ts';
-import { repeat, times } from './repeat.ts';
-import { type Scene } from './scene.ts';
+import type { Scene } from './scene.ts';
 import type { Responses, Wire } from './wire.ts';
 
 type Creation = Init<etcdserverpb.WatchCreateRequest>;
@@ -68,7 +68,9 @@ function delivery(scene: Scene, { streams, events, prepare, write }: Delivery): 
   };
 }
 
-/** Times the delete of `keys` keys. The watchers see only deletions, so that the keys can be written before each run. */
+/**
+ * Times the delete of `keys` keys. The watchers see only deletions, so that the keys can be written before each run.
+ */
 function deletion(scene: Scene, keys: number, watchers: readonly Creation[], events = keys): Operation {
   return delivery(scene, {
     streams: [watchers.map((watcher) => ({ ...watcher, filters: [etcdserverpb.FilterType.NOPUT] }))],

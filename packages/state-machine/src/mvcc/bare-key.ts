@@ -1,4 +1,5 @@
-// A bare key is a KeyValue without its value and its lease. `keys_only` returns bare keys, and the index has their data.
+// A bare key is a KeyValue without its value and its lease. `keys_only` returns bare keys, and the index has their
+// data.
 import { etcdserverpb } from '@quorate/api';
 import { recordLengthOf, writeRecordHead } from './key-value.ts';
 import type { KeyMetadata, StoreState } from './store-state.ts';
