@@ -82,7 +82,7 @@ test('an observer finds the next leader without going through all candidates', a
   const store = new ScriptedStore();
   const leases = Array.from({ length: 50 }, (_, i) => BigInt(200 - i));
   for (const lease of leases) store.put(`job/${lease.toString(16)}`, String(lease), lease);
-  const iterations = t.mock.method(Mirror.prototype, Symbol.iterator).mock;
+  const iterations = t.mock.method(Mirror.prototype, 'between').mock;
   const leaders = store.client.election('job').observe();
   for (const lease of leases) {
     assert.equal((await store.run(leaders.next())).value?.value, String(lease));

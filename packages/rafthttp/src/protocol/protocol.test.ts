@@ -98,8 +98,8 @@ describe('messages about leases', () => {
       wantsKeys: true,
     });
     const lease = { ttlSeconds: 3, grantedTtlSeconds: 60, keys: ['k\xff'] };
-    assert.equal(hexFromBytes(encodeTimeToLiveResponse(5n, lease)), '0a0b0a001005180320'.concat('3c2a016b'));
-    assert.deepEqual(decodeTimeToLiveResponse(encodeTimeToLiveResponse(5n, lease), 5n).ttlSeconds, 3);
+    assert.equal(hexFromBytes(encodeTimeToLiveResponse(5n, lease)), '0a0c0a001005180320'.concat('3c2a026bff'));
+    assert.deepEqual(decodeTimeToLiveResponse(encodeTimeToLiveResponse(5n, lease), 5n), lease);
     assert.throws(() => decodeTimeToLiveResponse(new Uint8Array(0), 5n), { code: 'peer/bad-answer' });
   });
 });
