@@ -86,6 +86,11 @@ export class Machine extends ClusterMember {
   /** Starts a member that should refuse its files and exit. */
   startToFail(...moreFlags: readonly string[]): void {
     this.start(...moreFlags);
+    this.allowExit();
+  }
+
+  /** The running member may end by itself. */
+  allowExit(): void {
     void this.server?.child.expectExit();
   }
 }

@@ -76,6 +76,7 @@ const slowMembers: readonly Scenario<WatchedSite>[] = [
             slow.map(({ metric }) => metric.instance),
             [follower.endpoint],
           );
+          follower.allowExit();
           await ctl(leader, 'member', 'remove', member);
         }),
       );
