@@ -82,11 +82,17 @@ test('an observer finds the next leader without going through all candidates', a
   const store = new ScriptedStore();
   const leases = Array.from({ length: 50 }, (_, i) => BigInt(200 - i));
   for (const lease of leases) store.put(`job/${lease.toString(16)}`, String(lease), lease);
-  const iterations = t.mock.method(Mirror.prototype, 'between').mock;
+  // Node.js does not restore a mocked method whose name is a symbol.
+  const original = Mirror.prototype[Symbol.iterator];
+  const iterate = t.mock.fn(original);
+  Mirror.prototype[Symbol.iterator] = iterate;
+  t.after(() => {
+    Mirror.prototype[Symbol.iterator] = original;
+  });
   const leaders = store.client.election('job').observe();
   for (const lease of leases) {
     assert.equal((await store.run(leaders.next())).value?.value, String(lease));
     store.expire(lease);
   }
-  assert.deepEqual([(await store.run(leaders.next())).value, iterations.callCount()], [undefined, 0]);
+  assert.deepEqual([(await store.run(leaders.next())).value, iterate.mock.callCount()], [undefined, 0]);
 });
