@@ -55,13 +55,13 @@ need_build() {
 }
 
 # Provides the programs that tests start. From now on, a test that lacks a program fails instead of being skipped.
-# The arguments are further programs of build-go.mjs.
+# The arguments are further programs of build-go.ts.
 need_etcd() {
   need_debian etcd:etcd-server etcdctl:etcd-client chromium-headless-shell curl openssl strace perl python3 \
     flock:util-linux mkfs.ext4:e2fsprogs script:bsdutils pgrep:procps ip:iproute2 systemd-analyze:systemd busybox lintian
   # The Go of Debian is too old for etcd.
   need go 'go-nocgo>=1.27'
-  node conformance/scripts/build-go.mjs etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck twinload honestclient "$@"
+  node conformance/scripts/build-go.ts etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck twinload honestclient "$@"
   need_build
   export QUORATE_NO_SKIPS=1
 }

@@ -15,30 +15,30 @@ stage_nightly() {
 
 stage_longest_tests() {
   need_etcd
-  FORCE_COLOR=1 node scripts/test.mjs --nightly
+  FORCE_COLOR=1 node scripts/test.ts --nightly
 }
 
 stage_random() {
   need_etcd
-  QUORATE_ROUNDS=30 node scripts/test.mjs packages/playground/src/cluster packages/playground/src/model
-  QUORATE_ROUNDS=1500 node scripts/test.mjs packages/raft/src/testing/cluster
-  QUORATE_ROUNDS=400 node scripts/test.mjs packages/client/src/keys/update-rule
-  QUORATE_ROUNDS=30 node scripts/test.mjs packages/state-machine/src/mvcc/store
-  QUORATE_ROUNDS=8 node scripts/test.mjs packages/simulator/src/determinism
-  QUORATE_ALL_INPUTS=1 node scripts/test.mjs fuzz packages/server/src/recovery/member-recovery
+  QUORATE_ROUNDS=30 node scripts/test.ts packages/playground/src/cluster packages/playground/src/model
+  QUORATE_ROUNDS=1500 node scripts/test.ts packages/raft/src/testing/cluster
+  QUORATE_ROUNDS=400 node scripts/test.ts packages/client/src/keys/update-rule
+  QUORATE_ROUNDS=30 node scripts/test.ts packages/state-machine/src/mvcc/store
+  QUORATE_ROUNDS=8 node scripts/test.ts packages/simulator/src/determinism
+  QUORATE_ALL_INPUTS=1 node scripts/test.ts fuzz packages/server/src/recovery/member-recovery
   simulate --seeds 200
   for kind in limits inexact slow replica autopilot backup disks; do simulate "--$kind" --seeds 100; done
 }
 
 stage_raft_mutations() {
   need_build
-  node packages/raft/scripts/mutations.mjs --fast
+  node packages/raft/scripts/mutations.ts --fast
 }
 
 # A change of the product can shift all recorded seeds. One part could then not finish the searches in time.
 mutate_simulator() {
   need_build
-  node packages/simulator/scripts/mutations.mjs --shard "$1/3"
+  node packages/simulator/scripts/mutations.ts --shard "$1/3"
 }
 
 stage_mutations_1() { mutate_simulator 1; }
@@ -47,7 +47,7 @@ stage_mutations_3() { mutate_simulator 3; }
 
 stage_random_mutations() {
   need_build
-  node scripts/mutations/draw.mjs --count 50 --seed 4
+  node scripts/mutations/draw.ts --count 50 --seed 4
 }
 
 stage_platforms() {
@@ -58,14 +58,14 @@ stage_platforms() {
     /usr/s390x-linux-gnu/lib/libstdc++.so.6:libstdc++6-s390x-cross \
     /usr/aarch64-linux-gnu/lib/libstdc++.so.6:libstdc++6-arm64-cross \
     /usr/aarch64-linux-gnu/lib/libatomic.so.1:libatomic1-arm64-cross
-  online node scripts/platforms/main.mjs --packed
+  online node scripts/platforms/main.ts --packed
 }
 
 stage_interfaces() {
   need_etcd h2spec etcd38
   suite etcdctl,ctl,grpc,watch,auth,gateway,metrics,proxy,flags,start,maintenance,tracing
   suite tls --minutes 1
-  node packages/transport/scripts/h2spec.mjs
+  node packages/transport/scripts/h2spec.ts
 }
 
 stage_clients() {
@@ -80,7 +80,7 @@ stage_dashboard() { with_etcd dashboard --filter chromium; }
 stage_firefox() {
   need_debian firefox-esr
   with_etcd dashboard --filter firefox
-  TEST_BROWSER=firefox node scripts/test.mjs packages/playground/src/page.nightly.test.ts \
+  TEST_BROWSER=firefox node scripts/test.ts packages/playground/src/page.nightly.test.ts \
     packages/playground/src/testing/installed.ts
 }
 
@@ -138,7 +138,7 @@ stage_backup() {
   need weed seaweedfs
   need rclone rclone
   need_packages
-  SEAWEEDFS=$(command -v weed) RCLONE=$(command -v rclone) node scripts/test.mjs packages/backup/src/node/stores
+  SEAWEEDFS=$(command -v weed) RCLONE=$(command -v rclone) node scripts/test.ts packages/backup/src/node/stores
   online suite backup,backup-soak,replica
 }
 

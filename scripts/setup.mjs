@@ -1,14 +1,12 @@
-// Prepares a checkout with only Node.js and npm: installs the dependencies when the lock file has changed, and builds
-// what has changed. The npm scripts run this script first. With `--command` it builds only `bin/quorate`, and with
-// `--types` it also checks the types.
-import { buildOrExit, compile, install } from './checkout.mjs';
+// Prepares a checkout with only Node.js and npm: installs the dependencies when the lock file has changed, and bundles
+// `bin/quorate`. The npm scripts run this script first. It is JavaScript, so that an old Node.js reaches the check.
+import '../packages/cli/bin/check-node.cjs';
 
+const { buildOrExit, install } = await import('./checkout.ts');
 await buildOrExit(async () => {
   install();
-  const { bundleCommand } = await import('./bundle.mjs');
-  if (process.argv.includes('--command')) return bundleCommand();
-  compile({ checksTypes: process.argv.includes('--types') });
+  const { bundleCommand } = await import('./bundle.ts');
+  const { forwardModules } = await import('./package/modules.ts');
   await bundleCommand();
-  const { forwardModules } = await import('./package/modules.mjs');
   forwardModules();
 });

@@ -136,7 +136,7 @@ export async function compareLeaderFaults(
   rounds: number,
   otherProgram?: string,
 ): Promise<void> {
-  if (!existsSync(loadProgram)) throw new Error('this needs: node conformance/scripts/build-go.mjs faultload');
+  if (!existsSync(loadProgram)) throw new Error('this needs: node conformance/scripts/build-go.ts faultload');
   printLine('times in ms', headings);
   for (const fault of chosen) {
     for (const kind of kinds) {

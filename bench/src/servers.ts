@@ -26,7 +26,7 @@ const programs = {
   etcd: { command: etcdCommand },
   quorate: {},
   before: { command: beforeCommand, commandArgs: [] },
-  floor: { command: process.execPath, commandArgs: [fileURLToPath(new URL('floor/main.js', import.meta.url))] },
+  floor: { command: process.execPath, commandArgs: [fileURLToPath(new URL('floor/main.ts', import.meta.url))] },
 };
 
 /** A running server with its own data directory. */

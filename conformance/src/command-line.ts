@@ -12,7 +12,7 @@ export interface CommandLine extends Options {
   readonly suites: readonly SuiteName[];
 }
 
-export const usage = `usage: node conformance/dist/main.js [options]
+export const usage = `usage: node conformance/src/main.ts [options]
   --suite a,b              ${suiteNames.join(', ')} or all (default: all but ${slowSuites.join(', ')})
   --server-under-test s    ${serverKinds.join(', ')} (default quorate)
   --reference s            the reference server of the gRPC suites (default etcd37)

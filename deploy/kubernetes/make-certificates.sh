@@ -13,5 +13,5 @@ for host in "$name" "*.$name-members"; do
 done
 # A clone that is built comes before an installed command, which may be older.
 clone=$(dirname "$0")/../..
-if [ -d "$clone/packages/cli/dist/bundle" ]; then PATH=$clone/bin:$PATH; else PATH=$PATH:$clone/bin; fi
+if [ -d "$clone/.build/bundle" ]; then PATH=$clone/bin:$PATH; else PATH=$PATH:$clone/bin; fi
 exec quorate cert sign --dir="$folder" --common-name=quorate tls "$@"

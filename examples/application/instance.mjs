@@ -30,7 +30,7 @@ const storedSettings = client.namespace('settings/', json());
 const settingsMirror = await storedSettings.mirror('');
 const instances = await client.namespace('instances/').mirror('');
 
-/** @param {import('quorate/client').Mirror<unknown>} mirror */
+/** @param {Iterable<{ key: string, value: unknown }>} mirror */
 const valuesOf = (mirror) => Object.fromEntries([...mirror].map(({ key, value }) => [key, value]));
 const settings = () => ({ ...defaults, ...valuesOf(settingsMirror) });
 

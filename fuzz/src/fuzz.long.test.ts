@@ -57,7 +57,7 @@ describe('the engine', () => {
   });
 
   test('equal seeds generate equal inputs, and other seeds generate others', () => {
-    const main = fileURLToPath(new URL('./main.js', import.meta.url));
+    const main = fileURLToPath(new URL('./main.ts', import.meta.url));
     const [first, repeated, other] = [1, 1, 2].map((seed) => {
       const args = [main, '--target', 'grpc', '--runs', '500', '--no-save', '--seed', String(seed)];
       const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8' });
@@ -76,7 +76,7 @@ describe('the engine', () => {
   });
 
   test('an endless loop ends the process and saves its input', () => {
-    const watchdog = new URL('./engine/watchdog.js', import.meta.url).href;
+    const watchdog = new URL('./engine/watchdog.ts', import.meta.url).href;
     const script = `import(${JSON.stringify(watchdog)}).then(async ({ Watchdog }) => {
       const watchdog = new Watchdog('planted-hang', 8, 50);
       await watchdog.started();

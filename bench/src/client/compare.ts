@@ -5,7 +5,7 @@ import { type Server, type ServerKind, startServer } from '../servers.ts';
 import type { ClientFigures } from './load.ts';
 
 const goProgram = fileURLToPath(new URL('../../../conformance/.bin/clientload', import.meta.url));
-const nodeProgram = fileURLToPath(new URL('load.js', import.meta.url));
+const nodeProgram = fileURLToPath(new URL('load.ts', import.meta.url));
 
 interface ClientLoad {
   readonly name: string;

@@ -10,7 +10,7 @@ import { median } from '../rows.ts';
 import type { Figures, Load } from './node.ts';
 
 const hashicorp = fileURLToPath(new URL('../../../conformance/.bin/hashicorp', import.meta.url));
-const ours = fileURLToPath(new URL('node.js', import.meta.url));
+const ours = fileURLToPath(new URL('node.ts', import.meta.url));
 const libraries: Readonly<Record<string, (args: string[]) => string[]>> = {
   'hashicorp/raft': (args) => [hashicorp, ...args],
   'Quorate, Buffer': (args) => [process.execPath, ours, ...args],

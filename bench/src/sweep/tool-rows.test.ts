@@ -36,7 +36,7 @@ const lackingFormats: Readonly<Record<string, readonly string[]>> = {
 
 /** The package of the command exports no modules. */
 async function rootOf(tool: string): Promise<Command> {
-  const url = new URL(`../../../packages/cli/dist/${tool}/main.js`, import.meta.url);
+  const url = new URL(`../../../packages/cli/src/${tool}/main.ts`, import.meta.url);
   const { tree }: { tree: { root: Command } } = await import(url.href);
   return { ...tree.root, name: tool };
 }

@@ -15,7 +15,7 @@ type state struct {
 
 const electionTick = 10
 
-// cases are the cases of packages/raft/bench/cases.mjs, by name.
+// cases are the cases of packages/raft/bench/cases.ts, by name.
 var cases = map[string]func() state{
 	"propose-3x1":     func() state { return proposals(3, 1, proposeEach) },
 	"propose-3x256":   func() state { return proposals(3, 256, proposeEach) },

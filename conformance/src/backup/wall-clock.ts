@@ -16,7 +16,7 @@ export class WallClock {
 
   /** The variables that give a process this clock. */
   get env(): Record<string, string> {
-    const preload = `--import=${new URL('./shift-clock.js', import.meta.url)}`;
+    const preload = `--import=${new URL('./shift-clock.ts', import.meta.url)}`;
     return { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${preload}`, CLOCK_OFFSET_FILE: this.path };
   }
 

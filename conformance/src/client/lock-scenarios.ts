@@ -73,7 +73,7 @@ async function lockOfCutOffClient(cluster: ScenarioCluster): Promise<void> {
 async function lockOfSuspendedProcess(cluster: ScenarioCluster): Promise<void> {
   const client = cluster.connect();
   const endpoints = cluster.members.map(({ endpoint }) => endpoint).join(',');
-  const program = fileURLToPath(new URL('lock-holder.js', import.meta.url));
+  const program = fileURLToPath(new URL('lock-holder.ts', import.meta.url));
   const child = fork(program, [endpoints, 'suspended', String(ttlSeconds)]);
   try {
     const reports: HolderReport[] = [];

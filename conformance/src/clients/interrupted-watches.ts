@@ -33,8 +33,8 @@ const libraries: readonly Library[] = [
   { name: 'Python etcd3gw', program: pythonProgram('watcher.py', 'etcd3gw') },
   { name: 'Rust etcd-client', program: rustProgram('watcher') },
   { name: 'Java jetcd', program: javaProgram('Watcher') },
-  { name: 'npm etcd3', program: nodeProgram(import.meta.resolve('./etcd3-watcher.js')) },
-  { name: '@quorate/client', program: nodeProgram(import.meta.resolve('./quorate-watcher.js')) },
+  { name: 'npm etcd3', program: nodeProgram(import.meta.resolve('./etcd3-watcher.ts')) },
+  { name: '@quorate/client', program: nodeProgram(import.meta.resolve('./quorate-watcher.ts')) },
 ];
 
 const nameOf = ({ library, interruption }: Row): string => `interrupted: ${library.name}: ${interruption.name}`;

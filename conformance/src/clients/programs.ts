@@ -29,7 +29,7 @@ export interface ClientProgram extends Command {
 export function goProgram(name: string, ...args: readonly string[]): ClientProgram {
   return {
     needs: ['go'],
-    build: [{ command: process.execPath, args: [join(conformanceDir, 'scripts', 'build-go.mjs'), name] }],
+    build: [{ command: process.execPath, args: [join(conformanceDir, 'scripts', 'build-go.ts'), name] }],
     command: join(binDir, name),
     args,
   };

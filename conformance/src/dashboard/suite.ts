@@ -32,7 +32,7 @@ async function runTests(browser: TestedBrowser, kind: ServerKind, report: Report
     report.missing(part, `no ${browser.name} on PATH`);
     return;
   }
-  const args = ['scripts/test.mjs', 'packages/dashboard/dist', '--test-reporter=tap'];
+  const args = ['scripts/test.ts', 'packages/dashboard/src', '--test-reporter=tap'];
   const { stdout, stderr } = await run(process.execPath, args, {
     cwd: repositoryDir,
     env: { TEST_BROWSER: browser.name, ...(kind === 'quorate' ? {} : { [variable]: commandOf(program) }) },

@@ -116,7 +116,7 @@ export const render = async (site: DeploySite, chart?: string, values: object = 
   parseManifest(await site.run('helm', ...templateWords(chart), valuesFlag(site, values)));
 
 export const checkManifestsAreCurrent = (site: DeploySite) =>
-  site.run(process.execPath, join(repositoryDir, 'scripts', 'manifests.mjs'), '--check');
+  site.run(process.execPath, join(repositoryDir, 'scripts', 'manifests.ts'), '--check');
 
 export async function checkChartOutput(site: DeploySite): Promise<void> {
   for (const values of [withSecret, valuesWithoutTls, allValues])

@@ -8,11 +8,11 @@ export type Writer = Awaited<ReturnType<typeof startWriter>>;
 
 async function startClient({ name, site, kubectl, apply }: Namespace, role: string, ca = '', password = '') {
   const metadata = { name: role, namespace: `${name}-clients` };
-  const program = readFileSync(new URL('client-main.js', import.meta.url), 'utf8').replace('@quorate/', 'quorate/');
+  const program = readFileSync(new URL('client-main.ts', import.meta.url), 'utf8').replace('@quorate/', 'quorate/');
   const container = {
     name: role,
     image: 'quorate:1',
-    command: ['node', '/usr/lib/quorate/client/main.mjs', role, `${name}.svc`],
+    command: ['node', '/usr/lib/quorate/client/main.ts', role, `${name}.svc`],
     env: [{ name: 'PASSWORD', value: password }],
     volumeMounts: ['/usr/lib/quorate/client', '/client'].map((mountPath) => ({ name: 'files', mountPath })),
   };
@@ -27,7 +27,7 @@ async function startClient({ name, site, kubectl, apply }: Namespace, role: stri
   const objects = [
     { kind: 'Namespace', metadata: { name: metadata.namespace } },
     { kind: 'ServiceAccount' },
-    { kind: 'ConfigMap', data: { 'main.mjs': program, 'ca.crt': ca } },
+    { kind: 'ConfigMap', data: { 'main.ts': program, 'ca.crt': ca } },
     { kind: 'Pod', spec },
   ];
   await apply(...objects.map((object) => ({ apiVersion: 'v1', metadata, ...object })));

@@ -41,7 +41,7 @@ async function bootNode(lab: Lab, part: string): Promise<Machine> {
 
 export async function runInLab(lab: Lab, part: string, dnsSeconds: number): Promise<void> {
   const machine = await bootNode(lab, part);
-  const child = machine.spawn(`node /repository/conformance/dist/kubernetes/lab-main.js '${part}' ${dnsSeconds}`);
+  const child = machine.spawn(`node /repository/conformance/src/kubernetes/lab-main.ts '${part}' ${dnsSeconds}`);
   child.process.stdout.pipe(process.stdout);
   assert.ok((await child.exited) === 0, child.stderr);
 }

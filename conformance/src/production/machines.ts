@@ -80,7 +80,7 @@ export class Machines extends Lab {
 
   /** Runs `work` under a load, of which no request may fail. Returns the number of requests. */
   async underLoad(plan: LoadPlan, work: (advance: () => Promise<void>) => Promise<unknown>): Promise<number> {
-    const program = '/repository/conformance/dist/production/load-main.js';
+    const program = '/repository/conformance/src/production/load-main.ts';
     const load = this.machine('admin').spawn(`cd /share/clone; node ${program} '${JSON.stringify(plan)}'`);
     let steps = 0;
     const advance = async () => {

@@ -11,7 +11,7 @@ export async function sendLargeState(project: Project, megabytes: number): Promi
   const urls = (await reusablePorts(4)).map((port) => `127.0.0.1:${port}`);
   const start = (id: number) => {
     const options = { id, peers: { ...urls.slice(0, Math.max(3, id + 1)) }, dataDir: `large-${id}`, join: id === 3 };
-    return project.start<LargeActions>('large-node.js', JSON.stringify(options));
+    return project.start<LargeActions>('large-node.ts', JSON.stringify(options));
   };
   const nodes = [start(0), start(1), start(2)] as const;
   await nodes[0].call('fill', megabytes * 1e6);

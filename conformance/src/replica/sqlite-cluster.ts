@@ -27,7 +27,7 @@ export class SqliteCluster {
 
   /** Starts the nodes, and waits until they serve. */
   async found(options: NodeOptions): Promise<this> {
-    const redirect = (text: string) => text.replace("'@quorate/replica'", "'./sqlite-node.js'");
+    const redirect = (text: string) => text.replace("'@quorate/replica'", "'./sqlite-node.ts'");
     this.ports = await this.project.copyExample('sqlite.mjs', redirect);
     await Promise.all(ids.map((id) => this.start(id, options).call('read')));
     return this;

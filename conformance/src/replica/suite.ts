@@ -1,6 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratchDir, sleep } from '@quorate/harness';
+import { npmInstall } from '../../../scripts/package/commands.ts';
+import { compileDeclarations } from '../../../scripts/package/declarations.ts';
+import { stageLibrary } from '../../../scripts/package/library.ts';
 import { runScenarios } from '../autopilot/run-scenarios.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
 import type { Options } from '../options.ts';
@@ -14,14 +17,14 @@ import { restartLargeDatabase } from './sqlite-restart.ts';
 type Checks = Record<string, (project: Project, size: number) => Promise<string>>;
 
 const scenarioMsMax = 20 * 60_000;
-const importScript = (path: string) => import(new URL(`../../../scripts/${path}`, import.meta.url).href);
 
 /** Builds the library as a release does, and installs it into a package outside the checkout. */
 async function install(): Promise<string> {
   const [library, packageDir] = [scratchDir('library'), scratchDir('replica')];
-  await (await importScript('package/library.mjs')).stageLibrary('replica', library);
+  compileDeclarations();
+  await stageLibrary('replica', library);
   writeFileSync(join(packageDir, 'package.json'), '{ "private": true, "type": "module" }\n');
-  await (await importScript('package/commands.mjs')).npmInstall(packageDir, '--install-links', library);
+  await npmInstall(packageDir, '--install-links', library);
   return packageDir;
 }
 

@@ -16,7 +16,7 @@ import { hasStumbledOverReleases, readVerdict, type Verdict } from './verdict.ts
 /** A scenario runs at most this often while its fault does not take effect. */
 const setupsMax = 3;
 const drawsMax = 100;
-const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.js', import.meta.url))];
+const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.ts', import.meta.url))];
 
 /** Runs a scenario once. The files of a failure remain, because no seed repeats it. */
 async function runScenario(

@@ -5,7 +5,7 @@ import type { Report } from './report.ts';
 
 /** Builds the named Go programs, or the default programs, unless they are up to date. Returns whether that worked. */
 export function buildPrograms(...names: string[]): boolean {
-  const script = join(conformanceDir, 'scripts', 'build-go.mjs');
+  const script = join(conformanceDir, 'scripts', 'build-go.ts');
   return spawnSync(process.execPath, [script, ...names], { stdio: 'inherit' }).status === 0;
 }
 

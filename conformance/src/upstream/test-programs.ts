@@ -28,7 +28,7 @@ const moduleDir = join(conformanceDir, 'go', 'upstream');
 /** Builds the test programs and the previous etcd release. Returns the error, or undefined on success. */
 export async function buildTestPrograms(packageNames: readonly TestPackage[]): Promise<string | undefined> {
   if (onPath('go') === undefined) return 'Go is not on the PATH';
-  const script = join(conformanceDir, 'scripts', 'build-go.mjs');
+  const script = join(conformanceDir, 'scripts', 'build-go.ts');
   const names = [...packageNames.map((name) => `${name}.test`), 'etcd36'];
   const { exit, stdout, stderr } = await run(process.execPath, [script, ...names], { timeoutMs: buildTimeoutMs });
   return exit === 0 ? undefined : `the build failed: ${`${stdout}${stderr}`.trim().split('\n').slice(-5).join('\n')}`;

@@ -7,7 +7,7 @@ import { Child, freePorts, scratchDir, waitUntil } from '@quorate/harness';
 
 /* The session of README.md with real processes. Each test continues from the previous one. */
 
-const main = fileURLToPath(new URL('./main.js', import.meta.url));
+const main = fileURLToPath(new URL('./main.ts', import.meta.url));
 const directory = scratchDir('raftexample');
 const deadlineMs = 15_000;
 /** These limits are so low that a node which was down needs a snapshot. */

@@ -7,7 +7,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Inputs that once failed, in one folder per target. Every test run repeats them. */
 export const regressionsFolder = join(root, 'regressions');
-/** Files that etcd wrote; see scripts/make-corpus.mjs. */
+/** Files that etcd wrote; see scripts/make-corpus.ts. */
 const corpusFolder = join(root, 'corpus');
 
 function filesOf(folder: string): Map<string, Uint8Array> {

@@ -16,7 +16,7 @@ export class Watchdog {
     const shared = new SharedArrayBuffer(stateWords * 4 + inputBytesMax);
     this.state = new Int32Array(shared, 0, stateWords);
     this.inputBuffer = new Uint8Array(shared, stateWords * 4);
-    this.worker = new Worker(new URL('./watchdog-worker.js', import.meta.url), {
+    this.worker = new Worker(new URL('./watchdog-worker.ts', import.meta.url), {
       workerData: { shared, stateWords, target, hangMs },
     });
   }

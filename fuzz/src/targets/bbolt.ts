@@ -123,7 +123,7 @@ function withMovedPage(input: Uint8Array, random: Random): Uint8Array {
 
 export const bboltTarget: Target = {
   name: 'bbolt',
-  coveredPaths: ['/bbolt/dist/'],
+  coveredPaths: ['/bbolt/src/'],
   inputBytesMax: 48 * 1024,
   testRuns: 3500,
   async seeds(random) {

@@ -64,7 +64,7 @@ function serialize(settings: RawSettings): string {
 
 export const configTarget: Target = {
   name: 'config',
-  coveredPaths: ['/server/dist/config/'],
+  coveredPaths: ['/server/src/config/'],
   inputBytesMax: 2048,
   testRuns: 1500,
   dictionary,

@@ -45,7 +45,7 @@ function splitInChunks(bytes: Uint8Array, chunkBytes: number): SplitResult {
 
 export const grpcTarget: Target = {
   name: 'grpc',
-  coveredPaths: ['/transport/dist/grpc/'],
+  coveredPaths: ['/transport/src/grpc/'],
   inputBytesMax: 4096,
   testRuns: 5000,
   async seeds(random) {

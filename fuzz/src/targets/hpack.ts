@@ -125,7 +125,7 @@ function checkRoundTrip(lists: readonly (readonly string[])[]): void {
 
 export const hpackTarget: Target = {
   name: 'hpack',
-  coveredPaths: ['/transport/dist/hpack/'],
+  coveredPaths: ['/transport/src/hpack/'],
   inputBytesMax: 3000,
   testRuns: 3000,
   dictionary: [utf8ToBytes('a'), Uint8Array.of(0x3f, 0xe1, 0x1f), Uint8Array.of(0x20), Uint8Array.of(0xff, 0x80, 0x80)],

@@ -89,7 +89,7 @@ function randomResponse(random: Random): Uint8Array {
 /** Responses of other members to requests for a stream. */
 export const http1ResponseTarget: Target = {
   name: 'http1-response',
-  coveredPaths: ['rafthttp/dist/protocol/response-parser'],
+  coveredPaths: ['rafthttp/src/protocol/response-parser'],
   inputBytesMax: 4096,
   testRuns: 2000,
   dictionary,

@@ -106,12 +106,7 @@ function runCalls(bytes: Uint8Array, chunkBytes: number): CallResults {
 
 export const http2ClientTarget: Target = {
   name: 'http2-client',
-  coveredPaths: [
-    '/transport/dist/http2/',
-    '/transport/dist/client/',
-    '/transport/dist/hpack/',
-    '/transport/dist/grpc/',
-  ],
+  coveredPaths: ['/transport/src/http2/', '/transport/src/client/', '/transport/src/hpack/', '/transport/src/grpc/'],
   inputBytesMax: 4000,
   testRuns: 3000,
   async seeds(random) {

@@ -124,12 +124,7 @@ function serialize({ outputs, goaway }: Conversation): string {
 
 export const http2Target: Target = {
   name: 'http2',
-  coveredPaths: [
-    '/transport/dist/http2/',
-    '/transport/dist/server/',
-    '/transport/dist/hpack/',
-    '/transport/dist/grpc/',
-  ],
+  coveredPaths: ['/transport/src/http2/', '/transport/src/server/', '/transport/src/hpack/', '/transport/src/grpc/'],
   inputBytesMax: 12_000,
   testRuns: 3500,
   async seeds(random) {

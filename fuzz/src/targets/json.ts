@@ -61,7 +61,7 @@ function checkParser(text: string): string | { readonly value: JsonValue } {
 
 export const jsonTarget: Target = {
   name: 'json',
-  coveredPaths: ['/api/dist/json', '/api/dist/base64', '/api/dist/utf8'],
+  coveredPaths: ['/api/src/json', '/api/src/base64', '/api/src/utf8'],
   inputBytesMax: 4096,
   testRuns: 12_000,
   dictionary,

@@ -105,7 +105,7 @@ function checkMessage(bytes: Uint8Array): string {
 
 export const peerTarget: Target = {
   name: 'peer',
-  coveredPaths: ['/rafthttp/dist/codec/'],
+  coveredPaths: ['/rafthttp/src/codec/'],
   inputBytesMax: 16 * 1024,
   testRuns: 4000,
   // Each of the four decoders of an input reserves up to 16 MiB for an announced frame.

@@ -9,7 +9,7 @@ interface GenerateScript {
   loadProtos(): { lookupType(name: string): ProtobufjsType };
 }
 const script = (await import(
-  new URL('../../../packages/api/scripts/generate.mjs', import.meta.url).href
+  new URL('../../../packages/api/scripts/generate.ts', import.meta.url).href
 )) as GenerateScript;
 const root = script.loadProtos();
 const types = new Map<string, ProtobufjsType>();

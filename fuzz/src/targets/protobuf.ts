@@ -102,7 +102,7 @@ function checkCanonical(type: AnyMessageCodec, message: object, bytes: Uint8Arra
 
 export const protobufTarget: Target = {
   name: 'protobuf',
-  coveredPaths: ['/api/dist/'],
+  coveredPaths: ['/api/src/'],
   inputBytesMax: 4096,
   testRuns: 5000,
   async seeds(random) {

@@ -88,7 +88,7 @@ function withChecksum(input: Uint8Array): Uint8Array {
 
 export const snapTarget: Target = {
   name: 'snap',
-  coveredPaths: ['/storage/dist/snap/', '/storage/dist/wal/'],
+  coveredPaths: ['/storage/src/snap/', '/storage/src/wal/'],
   inputBytesMax: 8192,
   testRuns: 5000,
   async seeds(random) {

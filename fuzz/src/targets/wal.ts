@@ -205,7 +205,7 @@ function withChangedFiles(input: Uint8Array, random: Random): Uint8Array {
 
 export const walTarget: Target = {
   name: 'wal',
-  coveredPaths: ['/storage/dist/wal/'],
+  coveredPaths: ['/storage/src/wal/'],
   inputBytesMax: 24 * 1024,
   testRuns: 5000,
   async seeds(random) {

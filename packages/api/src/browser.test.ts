@@ -8,9 +8,9 @@ import * as withBuffer from './utf8.ts';
 // modules of this package.
 const keptBuffer = globalThis.Buffer;
 Reflect.deleteProperty(globalThis, 'Buffer');
-const utf8 = (await import(`./utf8.js${'?browser'}`)) as typeof import('./utf8.ts');
-const base64 = (await import(`./base64.js${'?browser'}`)) as typeof import('./base64.ts');
-const memory = (await import(`./allocate.js${'?browser'}`)) as typeof import('./allocate.ts');
+const utf8 = (await import(`./utf8.ts${'?browser'}`)) as typeof import('./utf8.ts');
+const base64 = (await import(`./base64.ts${'?browser'}`)) as typeof import('./base64.ts');
+const memory = (await import(`./allocate.ts${'?browser'}`)) as typeof import('./allocate.ts');
 globalThis.Buffer = keptBuffer;
 
 test('text is encoded and decoded in the same way without Buffer', () => {

@@ -33,7 +33,7 @@ interface GenerateScript {
   loadProtos(): { lookupType(name: string): OracleType };
   generate(): Map<string, string>;
 }
-const script = (await import(new URL('../scripts/generate.mjs', import.meta.url).href)) as GenerateScript;
+const script = (await import(new URL('../scripts/generate.ts', import.meta.url).href)) as GenerateScript;
 const oracle = script.loadProtos();
 
 function forEachRound(type: AnyMessageCodec, body: (message: object, random: TestRandom) => void): void {

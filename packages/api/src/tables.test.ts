@@ -17,7 +17,7 @@ interface ProtoMethod {
 interface ProtoRoot {
   lookupService(name: string): { methodsArray: ProtoMethod[] };
 }
-const script = (await import(new URL('../scripts/generate.mjs', import.meta.url).href)) as { loadProtos(): ProtoRoot };
+const script = (await import(new URL('../scripts/generate.ts', import.meta.url).href)) as { loadProtos(): ProtoRoot };
 
 test('the services are the same as in the .proto files', () => {
   const root = script.loadProtos();

@@ -68,8 +68,9 @@ const brokenEngines = {
 
 for (const [name, code] of Object.entries(brokenEngines)) {
   test(`the checksums are right ${name}`, () => {
-    const source = `${code};
-      const { crc32c, pageChecksum } = await import(${JSON.stringify(new URL('./index.js', import.meta.url).href)});
+    // Node.js needs WebAssembly to load its parser of TypeScript.
+    const source = `(await import('node:module')).stripTypeScriptTypes(''); ${code};
+      const { crc32c, pageChecksum } = await import(${JSON.stringify(new URL('./index.ts', import.meta.url).href)});
       const data = new Uint8Array(4096).fill(7);
       process.stdout.write(String([crc32c(0, data), pageChecksum(data, 0, 4096)]));`;
     const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8' });

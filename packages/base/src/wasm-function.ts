@@ -63,7 +63,7 @@ function exported(name: string, kind: number): number[] {
  * @returns undefined where WebAssembly or one of the instructions is not available
  */
 export function compileFunction(locals: number, localType: number, code: readonly number[]): WasmFunction | undefined {
-  const api = (globalThis as { WebAssembly?: WebAssemblyApi }).WebAssembly;
+  const api = (globalThis as { WebAssembly?: unknown }).WebAssembly as WebAssemblyApi | undefined;
   if (api === undefined) return undefined;
   const { i32 } = ValueType;
   const body = [1, locals, localType, ...code, Op.end];

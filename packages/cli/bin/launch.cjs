@@ -1,20 +1,15 @@
 // Starts a command as src/launch-plan.ts plans it. Yarn and Windows need a script for Node.js, and pnpm needs a file for
 // each command, because it hides the name under which the command was called.
+require('./check-node.cjs');
 const { existsSync } = require('node:fs');
 const { basename, join } = require('node:path');
 
-const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
+const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../../../.build/bundle');
 const isTool = (/** @type {string[]} */ [command]) => /^(etcd)?[cu]tl$/.test(command ?? '');
 const mainOf = (/** @type {string[]} */ args) => join(bundle, isTool(args) ? 'ctl.cjs' : 'main.js');
 
 /** @returns {typeof import('../src/launch-plan.ts') & typeof import('../src/relaunch.ts') & typeof import('../src/signal-policy.ts')} */
 function loadPlanner() {
-  const { node, bun, deno } = process.versions;
-  // These versions would fail at an option or a function, with a message that does not name the cause.
-  if (Number.parseInt(node, 10) < 24 && bun === undefined && deno === undefined) {
-    console.error(`quorate: Node.js 26 or newer is required, and this is ${node}`);
-    process.exit(1);
-  }
   const path = join(bundle, 'launch-plan.cjs');
   if (existsSync(path)) return require(path);
   console.error('quorate: not built yet; run `npm run build` first');

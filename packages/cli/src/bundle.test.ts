@@ -5,7 +5,7 @@ import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { scratchDir } from '@quorate/harness';
+import { bundleDir, scratchDir } from '@quorate/harness';
 
 const launcher = fileURLToPath(new URL('../bin/quorate', import.meta.url));
 const sourceLine = (path: string, line: string | undefined): string | undefined =>
@@ -30,7 +30,7 @@ test('log entries and stack traces of the bundled command have positions in the 
 
 test('the positions are found in a folder with parentheses, as a browser names a second download', () => {
   const folder = join(scratchDir('bundle'), 'quorate (1)');
-  cpSync(new URL('./bundle', import.meta.url), folder, { recursive: true });
+  cpSync(bundleDir, folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const args = [join(folder, 'main.js'), `--data-dir=${fileURLToPath(import.meta.url)}`];
   assert.match(
@@ -43,7 +43,7 @@ test('the command keeps its compiled code beside it, and runs where it may not',
   skip: 'enableCompileCache' in nodeModule ? false : 'this version of Node.js keeps no compiled code',
 }, () => {
   const folder = scratchDir('bundle');
-  cpSync(new URL('./bundle', import.meta.url), join(folder, 'bundle'), { recursive: true });
+  cpSync(bundleDir, join(folder, 'bundle'), { recursive: true });
   const version = () => spawnSync(process.execPath, [join(folder, 'bundle', 'main.js'), '--version']).status;
   assert.equal(version(), 0);
   const cache = join(folder, 'code-cache');

@@ -3,14 +3,23 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { parseEnv } from 'node:util';
 import { silentLogger } from '@quorate/base';
-import { Child, freePorts, launch, prepareServer, repositoryDir, run, scratchDir, waitUntil } from '@quorate/harness';
+import {
+  bundleDir,
+  Child,
+  freePorts,
+  launch,
+  prepareServer,
+  repositoryDir,
+  run,
+  scratchDir,
+  waitUntil,
+} from '@quorate/harness';
 import { selfSignedFiles } from '@quorate/tls/node';
 import { listenOnLoopback } from './testing/servers.ts';
 
-const main = fileURLToPath(new URL('../dist/bundle/main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 /** In all texts, 32710 stands for a free client port, and 32711 for a free peer port. */

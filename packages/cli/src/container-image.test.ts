@@ -45,7 +45,7 @@ async function checkDenied(t: TestContext, folder: string, argsOf: (root: string
   mkdirSync(join(root, folder), 0);
   t.after(() => chmodSync(join(root, folder), 0o700));
   const args = argsOf(root);
-  const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('container-image.js', import.meta.url))});
+  const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('container-image.ts', import.meta.url))});
     const { makeConfig, parseArguments } = await import(${JSON.stringify(import.meta.resolve('quorate/config'))});
     const config = makeConfig(parseArguments(${JSON.stringify(args)}), {});
     if (process.getuid() === 0) process.setuid(65532);

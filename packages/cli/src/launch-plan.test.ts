@@ -59,7 +59,7 @@ test('only a member lets its heap grow before the first collection, because othe
 test('the backup job gets a small young generation where V8 would let it grow, unless it has inherited a descriptor', {
   skip: (process.platform !== 'linux' || containerLimitBytes() < 2 ** 30) && 'this needs Linux and 1 GiB',
 }, async () => {
-  const script = `const { planLaunch } = await import(${JSON.stringify(new URL('./launch-plan.js', import.meta.url))});
+  const script = `const { planLaunch } = await import(${JSON.stringify(new URL('./launch-plan.ts', import.meta.url))});
     const options = (command, env = {}) => planLaunch(['backup', command], env, {}).nodeOptions;
     const own = { NODE_OPTIONS: '--max-semi-space-size=32' };
     console.log([options('run'), options('list'), options('run', own)].flat().join());`;

@@ -84,10 +84,10 @@ test('each installed command runs its own tool and has its exit code', () => {
 
 test('both launchers name the cause on a Node.js that is too old', options, () => {
   const preload = join(scratchDir('launcher'), 'old.cjs');
-  writeFileSync(preload, "Object.defineProperty(process.versions, 'node', { value: '20.19.0' });");
+  writeFileSync(preload, "Object.defineProperty(process.versions, 'node', { value: '26.3.0' });");
   // The shell script runs launch.cjs.
   for (const name of ['quorate', 'launch']) {
     const { status, stderr } = spawnSync(process.execPath, ['--require', preload, launcher(name), '--version']);
-    assert.deepEqual([status, String(stderr)], [1, 'quorate: Node.js 26 or newer is required, and this is 20.19.0\n']);
+    assert.deepEqual([status, String(stderr)], [1, 'quorate: Node.js 26.4 or newer is required, and this is 26.3.0\n']);
   }
 });

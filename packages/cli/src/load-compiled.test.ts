@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
+import { bundleDir, scratchDir } from '@quorate/harness';
 
-const loader = new URL('./load-compiled.js', import.meta.url);
+const loader = new URL('./load-compiled.ts', import.meta.url);
 
 test('a module runs with the code of an earlier process, and without a place for it', () => {
   const folder = scratchDir('compiled');
@@ -40,7 +40,7 @@ test('a module runs with the code of an earlier process, and without a place for
 
 test('the bundled commands use no dynamic import, which fails in a module that is loaded this way', () => {
   for (const name of ['ctl-commands', 'serve']) {
-    const source = readFileSync(new URL(`./bundle/${name}.cjs`, import.meta.url), 'utf8');
+    const source = readFileSync(join(bundleDir, `${name}.cjs`), 'utf8');
     assert.deepEqual(source.match(/\bimport\("[^"]*"\)/g), null);
   }
 });

@@ -4,7 +4,7 @@ import { cpSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { scratchDir } from '@quorate/harness';
+import { bundleDir, scratchDir } from '@quorate/harness';
 import { startInMemory } from './testing/servers.ts';
 
 /** Loading this much compiled code is the largest part of the time that `get` adds to the start of Node.js. */
@@ -18,8 +18,7 @@ process.on('exit', () => console.error([...names].join(' ')));`;
 /** Copies the bundle of the tools, so that it has no compiled code yet. */
 function copyTools() {
   const folder = scratchDir('tools');
-  for (const name of ['ctl.cjs', 'ctl-commands.cjs'])
-    cpSync(new URL(`./bundle/${name}`, import.meta.url), join(folder, 'bundle', name));
+  for (const name of ['ctl.cjs', 'ctl-commands.cjs']) cpSync(join(bundleDir, name), join(folder, 'bundle', name));
   const preload = join(folder, 'list-builtins.cjs');
   writeFileSync(preload, listBuiltins);
   const cache = join(folder, 'code-cache');

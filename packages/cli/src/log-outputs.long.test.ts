@@ -2,14 +2,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { attempt } from '@quorate/base';
-import { launch, prepareServer, scratchDir, waitUntil } from '@quorate/harness';
+import { bundleDir, launch, prepareServer, scratchDir, waitUntil } from '@quorate/harness';
 import { adviceForCommand } from './command-advice.ts';
 import { runProgram } from './command-line/testing/run-program.ts';
 import { readConfiguration } from './configuration.ts';
 
-const main = fileURLToPath(new URL('./main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 const skip = process.platform !== 'linux' && 'needs /dev/full';
 
 test('a member serves with a full log disk, a closed stderr and a moved log file', { skip }, async () => {

@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Need, run, scratchDir, serverProgram, skipWithout, toolProgram } from '@quorate/harness';
 
-const cases = fileURLToPath(new URL('./testing/name-cases.js', import.meta.url));
+const cases = fileURLToPath(new URL('./testing/name-cases.ts', import.meta.url));
 const files = {
   hosts: '127.0.0.1 localhost listed.test\n',
   'nsswitch.conf': 'hosts: files dns\n',

@@ -110,7 +110,7 @@ test('SIGUSR1 opens the debugger if the operator has given it a port', { skip },
 });
 
 test('a debugger that a signal has opened before the first script is closed', { skip }, () => {
-  const policy = JSON.stringify(new URL('signal-policy.js', import.meta.url));
+  const policy = JSON.stringify(new URL('signal-policy.ts', import.meta.url));
   const script = `const inspector = await import('node:inspector');
     inspector.open(0);
     (await import(${policy})).applySignalPolicy();

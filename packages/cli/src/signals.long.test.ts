@@ -5,9 +5,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Child, prepareCluster, prepareServer, scratchDir, spawnServer } from '@quorate/harness';
+import { bundleDir, type Child, prepareCluster, prepareServer, scratchDir, spawnServer } from '@quorate/harness';
 
-const main = fileURLToPath(new URL('./main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 const newNamespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
 const noNamespaces = spawnSync('unshare', [...newNamespace, 'true']).status !== 0 && 'needs unshare and root';
 const inContainer = { command: 'unshare', commandArgs: [...newNamespace, process.execPath, main] };

@@ -19,7 +19,7 @@ async function durationMs(work: () => Promise<unknown>): Promise<number> {
 /** Runs a test file with one test, which has the harness as `harness`. */
 function runTest(body: string, env: NodeJS.ProcessEnv = {}): Promise<harness.RunResult> {
   const file = join(harness.scratchDir('harness'), 'inner.test.mjs');
-  const imports = `import { test } from 'node:test'; import * as harness from '${new URL('index.js', import.meta.url)}';`;
+  const imports = `import { test } from 'node:test'; import * as harness from '${new URL('index.ts', import.meta.url)}';`;
   writeFileSync(file, `${imports} test('inner', async () => { ${body} });`);
   return run(process.execPath, [file], { env: { ...env, NODE_TEST_CONTEXT: undefined } });
 }

@@ -58,7 +58,7 @@ export function commandOf(program: Program): string {
   return program.command;
 }
 
-/** The programs that scripts/build-go.mjs builds by default. */
+/** The programs that scripts/build-go.ts builds by default. */
 const builtPrograms = ['etcd37', 'etcdctl37', 'etcdutl37', 'etcd35', 'bbolt', 'filecheck'] as const;
 
 export function missingPrograms(): string[] {
@@ -77,20 +77,16 @@ function installed(name: string, variable: string): Program {
   return { found: false, reason: `${name} 3.4 is not installed (set ${variable} to its path)` };
 }
 
+/** The bundled command of the checkout. It starts much faster than the sources. */
+export const bundleDir = join(repositoryDir, '.build', 'bundle');
+
 function quorate(): Program {
   const configured = process.env.QUORATE_COMMAND;
   if (configured !== undefined && configured !== '') {
     const [command, ...args] = configured.split(' ');
     return { found: true, command: command ?? configured, args };
   }
-  const direct = join(repositoryDir, 'bin', 'quorate');
-  if (existsSync(direct)) return { found: true, command: direct, args: [] };
-  const script = join(repositoryDir, 'bin', 'quorate.mjs');
-  if (existsSync(script)) return { found: true, command: process.execPath, args: [script] };
-  return {
-    found: false,
-    reason: 'bin/quorate and bin/quorate.mjs are missing (QUORATE_COMMAND names another command)',
-  };
+  return { found: true, command: join(repositoryDir, 'bin', 'quorate'), args: [] };
 }
 
 export function isQuorateCommand(command: string, args: readonly string[]): boolean {

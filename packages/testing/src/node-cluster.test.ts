@@ -27,7 +27,7 @@ if (cluster.isPrimary) {
 test('members, replicas and test clusters share no socket with other workers of node:cluster', async () => {
   const cwd = scratchDir('workers');
   writeFileSync(join(cwd, 'program.mjs'), program);
-  const modules = ['./index.js', 'quorate/replica', './network/index.js'].map((name) => import.meta.resolve(name));
+  const modules = ['./index.ts', 'quorate/replica', './network/index.ts'].map((name) => import.meta.resolve(name));
   const { stdout, stderr } = await run(process.execPath, ['program.mjs', ...modules], { cwd, timeoutMs: 60_000 });
   assert.equal(stdout, '0\n', stderr);
 });

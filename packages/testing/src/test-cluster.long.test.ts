@@ -102,7 +102,7 @@ test('a cluster elects leaders under fake timers', { timeout: 60_000 }, async (t
 });
 
 test('a cluster in another thread leaves the ports of a killed member alone', { timeout: 60_000 }, async (t) => {
-  const script = `import(${JSON.stringify(new URL('./index.js', import.meta.url))}).then(async ({ startTestCluster }) => {
+  const script = `import(${JSON.stringify(new URL('./index.ts', import.meta.url))}).then(async ({ startTestCluster }) => {
     const { parentPort } = require('node:worker_threads');
     const { members: [member] } = await startTestCluster();
     await member.kill();

@@ -20,7 +20,7 @@ const hasContainers = spawnSync('unshare', [...container, 'true']).status === 0;
 const lockPath = (): string => path.join(scratchDir('long'.repeat(30)), 'file');
 
 async function startHolder(t: TestContext, file: string, options: NodeDiskOptions, isInContainer: boolean) {
-  const code = `import { NodeDisk } from ${JSON.stringify(new URL('./node-disk.js', import.meta.url))};
+  const code = `import { NodeDisk } from ${JSON.stringify(new URL('./node-disk.ts', import.meta.url))};
     const file = await new NodeDisk(${JSON.stringify(options)}).open(process.argv[1], ${JSON.stringify(create)});
     process.stdout.write(String(await file.tryLock('exclusive')));
     process.stdin.on('data', (bytes) => file.write([bytes], 0).then(() => 'written', (error) => error.code).then(console.log));`;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { Child, freePort, launchCluster, scratchDir, waitUntil } from '@quorate/harness';
+import { bundleDir, Child, freePort, launchCluster, scratchDir, waitUntil } from '@quorate/harness';
 
-const main = fileURLToPath(new URL('../bundle/main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 
 test('the job saves changes after the only member of --endpoints is gone', async () => {
   const options = { command: process.execPath, commandArgs: [main], startTimeoutMs: 120_000 };

@@ -3,8 +3,7 @@ import { existsSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFil
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { Child, scratchDir } from '@quorate/harness';
+import { bundleDir, Child, scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type Outcome, type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
 import { listenOnLoopback, startInMemory } from '../testing/servers.ts';
@@ -345,7 +344,7 @@ test('role revoke-permission prints the end of the range as text', async () => {
 test('lease keep-alive renews a lease of 90 days once, also with a timeout of 90 days', async (t) => {
   const keepAlive = async (ttlSeconds: number) => {
     const id = /lease (\w+) /.exec(await output(['lease', 'grant', `${ttlSeconds}`]))?.[1] ?? '';
-    const main = fileURLToPath(new URL('../main.js', import.meta.url));
+    const main = join(bundleDir, 'main.js');
     const flags = [`--endpoints=${member.clientUrls}`, '--command-timeout=2160h'];
     const child = new Child(process.execPath, [main, 'ctl', ...flags, 'lease', 'keep-alive', id]);
     t.after(() => child.stop());

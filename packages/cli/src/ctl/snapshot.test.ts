@@ -7,7 +7,7 @@ import { createServer, type ServerHttp2Stream } from 'node:http2';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { programOnPath, skipWithout } from '@quorate/harness';
+import { bundleDir, programOnPath, skipWithout } from '@quorate/harness';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { listenOnLoopback } from '../testing/servers.ts';
 import { utl } from '../utl/testing/run-utl.ts';
@@ -122,7 +122,7 @@ test('a damaged snapshot does not replace the earlier backup, even if its checks
 test('a signal removes the partial file of a save', { skip: skipWithout(programOnPath('flock')) }, async (t) => {
   const { file, assertUnchanged } = await sample();
   const endpoint = await serve(t, () => void child.kill('SIGTERM'));
-  const program = join(import.meta.dirname, '../bundle/ctl.cjs');
+  const program = join(bundleDir, 'ctl.cjs');
   const child = spawn(process.execPath, [program, 'ctl', 'snapshot', 'save', file, endpoint], { stdio: 'ignore' });
   assert.deepEqual(await once(child, 'exit'), [null, 'SIGTERM']);
   assertUnchanged();

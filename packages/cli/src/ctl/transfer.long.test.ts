@@ -6,9 +6,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { after, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { connect } from '@quorate/client';
-import { scratchDir } from '@quorate/harness';
+import { bundleDir, scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
 import { listenOnLoopback } from '../testing/servers.ts';
@@ -19,7 +18,7 @@ const client = connect(member.clientUrls);
 const folder = scratchDir('transfer');
 const file = join(folder, 'keys');
 const env = { ETCDCTL_ENDPOINTS: member.clientUrls.join() };
-const bundle = fileURLToPath(new URL('../bundle/ctl.cjs', import.meta.url));
+const bundle = join(bundleDir, 'ctl.cjs');
 const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 after(async () => {

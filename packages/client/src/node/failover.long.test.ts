@@ -99,7 +99,7 @@ test('the addresses of etcdctl reach a member', async (t) => {
 test('a program exits after a handshake and a token function that never end', async (t) => {
   const port = await listen(t, brokenServers.silence());
   const program = `
-    import { connect } from '${new URL('./connect.js', import.meta.url)}';
+    import { connect } from '${new URL('./connect.ts', import.meta.url)}';
     const clients = [
       connect('https://127.0.0.1:${port}', { connectTimeoutMs: 50 }),
       connect('https://127.0.0.1:${port}', { connectTimeoutMs: 60000 }),

@@ -24,7 +24,7 @@ export async function startSampleLoad(
   endpoints: readonly string[],
   hasUsers: boolean,
 ): Promise<() => Promise<unknown>> {
-  const script = fileURLToPath(new URL('load-program.js', import.meta.url));
+  const script = fileURLToPath(new URL('load-program.ts', import.meta.url));
   const children = programNames.map((name, index) => {
     const endpoint = endpoints[index % endpoints.length] ?? '';
     return new Child(process.execPath, [script, endpoint, name, ...(hasUsers ? [samplePassword] : [])]);

@@ -30,7 +30,7 @@ function takeCalls(): string[] {
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 2);
 /** The sync begins in this function, and its step comes when the disk is done. */
 const asynchronous = new Set(['Wal.flush']);
-const stemOf = (path: string) => path.replace(/^.*packages\/|\/(?:src|dist)(?=\/)|\.[jt]s\b/g, '');
+const stemOf = (path: string) => path.replace(/^.*packages\/|\/src(?=\/)|\.ts\b/g, '');
 
 test('each step names a function that has run in it, in the file that the page shows', async () => {
   const unseen = new Set(Object.keys(functionFiles).filter((name) => name !== 'ReplicaLoop.fail'));

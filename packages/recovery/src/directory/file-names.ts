@@ -68,7 +68,7 @@ export async function listFiles(
   kind: keyof typeof patterns,
   ...directories: readonly string[]
 ): Promise<{ readonly path: string; readonly timeMs: number }[]> {
-  const files = [];
+  const files: { path: string; timeMs: number }[] = [];
   for (const directory of directories)
     for (const name of await namesIn(disk, directory))
       files.push({ path: `${directory}/${name}`, timeMs: Number(patterns[kind].exec(name)?.[1]) });

@@ -46,7 +46,7 @@ const retentions = {
     },
     async paths(disk, layout, timeMs, newestMs) {
       const [old, newest] = [await layoutOfCopy(disk, layout, timeMs), await layoutOfCopy(disk, layout, newestMs)];
-      const paths = [];
+      const paths: string[] = [];
       for (const part of ['snap', 'wal'] as const) {
         // A part goes only when a newer one has taken its place, and if no operator has set files aside within it.
         const isReplaced = (await disk.exists(newest[part])) && (await disk.exists(old[part]));

@@ -10,7 +10,7 @@ test('a node that loses its directory ends a program without onFatal', { timeout
   const options = { id: 1, peers: { 1: `127.0.0.1:${await freePort()}` }, dataDir: scratchDir('lost') };
   const program = runProgram(`
     import { rmSync } from 'node:fs';
-    import { startReplica } from ${urlOf('./start-replica.js')};
+    import { startReplica } from ${urlOf('./start-replica.ts')};
     const options = ${JSON.stringify(options)};
     const node = await startReplica({ ...options, machine: { apply() {}, snapshot: () => 0, restore() {} } });
     await node.propose(1);
@@ -22,7 +22,7 @@ test('a node that loses its directory ends a program without onFatal', { timeout
 
 test('a program continues if nobody reads the problems of its node', async () => {
   const program = runProgram(`
-    import { loggersOf } from ${urlOf('./loggers.js')};
+    import { loggersOf } from ${urlOf('./loggers.ts')};
     await new Promise((resolve) => process.stdin.once('data', resolve));
     loggersOf('a').logger.warn('a problem');`);
   await once(program.process.stderr.destroy(), 'close');

@@ -12,7 +12,7 @@ const runProgram = (code: string) =>
     '--expose-gc',
     '--input-type=module',
     '--eval',
-    `import { startQuorate } from ${JSON.stringify(import.meta.resolve('./start-quorate.js'))};\n${code}`,
+    `import { startQuorate } from ${JSON.stringify(import.meta.resolve('./start-quorate.ts'))};\n${code}`,
   ]);
 
 for (const worker of [false, true]) {

@@ -58,7 +58,7 @@ test('the errors of a worker have their class and code', async () => {
 });
 
 test('the threads of a member start under --input-type, and let the program end', () => {
-  evaluate(`import { startQuorate } from ${JSON.stringify(new URL('./start-quorate.js', import.meta.url))};
+  evaluate(`import { startQuorate } from ${JSON.stringify(new URL('./start-quorate.ts', import.meta.url))};
     const member = await startQuorate({ inMemory: true, worker: true });
     await member.client().auth.addUser('ann', 'secret');
     await member.stop();`);

@@ -118,7 +118,7 @@ async function startHost(t: TestContext, more: object, code: string, { logFile =
   const [client = '', peer = ''] = await freeUrls(2);
   const options = { dataDir: scratchDir('failing'), clientUrls: [client], peerUrls: [peer], ...more };
   const program = `
-    import { startQuorate } from ${JSON.stringify(import.meta.resolve('./start-quorate.js'))};
+    import { startQuorate } from ${JSON.stringify(import.meta.resolve('./start-quorate.ts'))};
     const options = ${JSON.stringify(options)};
     const replace = async (error) => {
       await (await startQuorate(options)).client().put('a', '');

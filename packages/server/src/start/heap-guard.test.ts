@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 /** Evicts 200 MiB from a cache of 16 MiB, and then enlarges the cache beyond the budget. */
 const program = `
-  const { HeapGuard } = await import(${JSON.stringify(new URL('./heap-guard.js', import.meta.url).href)});
+  const { HeapGuard } = await import(${JSON.stringify(new URL('./heap-guard.ts', import.meta.url).href)});
   const guard = new HeapGuard(48 << 20);
   const cache = [];
   let most = 0;

@@ -56,7 +56,7 @@ async function longestDelayMs(trouble: string): Promise<number> {
   const script = `
     import { spawn } from 'node:child_process';
     import { NodeClock } from '${import.meta.resolve('@quorate/base/node')}';
-    import { monitorLoopDelay } from '${import.meta.resolve('./loop-delay.js')}';
+    import { monitorLoopDelay } from '${import.meta.resolve('./loop-delay.ts')}';
     const clock = new NodeClock();
     let scrape, seconds;
     const gauge = () => ({ set: (value) => (seconds = value) });

@@ -8,7 +8,7 @@ import { pathBeside } from './path-beside.ts';
 export type PageFiles = ReadonlyMap<string, Uint8Array>;
 
 /** The folder of a page is beside the bundled program. The modules of the checkout use that of the bundled command. */
-const parents = ['./', '../../../cli/dist/bundle/'];
+const parents = ['./', '../../../../.build/bundle/'];
 
 /** Reads the files of a web page. @returns undefined if the program does not contain them */
 export async function readPageFiles(page: string): Promise<PageFiles | undefined> {

@@ -32,7 +32,7 @@ test('no count of a put, an update or a listed key has changed by more than a te
   // Optimized code allocates less, and when it is ready depends on the machine. So does the number of the collector's
   // tasks.
   const execArgv = ['--no-opt', '--no-maglev', '--single-threaded-gc', '--no-incremental-marking'];
-  const child = fork(new URL('../testing/counted-member.js', import.meta.url), [scratchDir('costs')], { execArgv });
+  const child = fork(new URL('../testing/counted-member.ts', import.meta.url), [scratchDir('costs')], { execArgv });
   t.after(() => child.kill('SIGKILL'));
   await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 800_000 });
   const totals = async (): Promise<Counts> => child.send('count') && (await once(child, 'message'))[0];

@@ -38,7 +38,7 @@ test('neither a heavy load nor an idle member gets early collections', () => {
 
 test('V8 reports the size of its young generation, and a collection empties it', async () => {
   const program = `
-    const { youngGenerationOfV8 } = await import(${JSON.stringify(new URL('./young-collector.js', import.meta.url).href)});
+    const { youngGenerationOfV8 } = await import(${JSON.stringify(new URL('./young-collector.ts', import.meta.url).href)});
     const young = youngGenerationOfV8();
     while (young.size().usedBytes < ${2 * mebibyte}) globalThis.garbage = new Array(100).fill(0);
     young.collect();

@@ -34,7 +34,7 @@ export async function runMany(
   const failed: FailedRun[] = [];
   let count = 0;
   const runWorker = async () => {
-    const worker = new Worker(new URL('./worker.js', import.meta.url));
+    const worker = new Worker(new URL('./worker.ts', import.meta.url));
     while (mayContinue(failed.length)) {
       const next = scenarios.next();
       if (next.done === true) break;

@@ -25,7 +25,7 @@ export async function runModelSeeds(
   let [runs, failed] = [0, 0];
   const hasMore = () => (minutes === undefined ? runs < seeds : performance.now() - startedMs < minutes * 60_000);
   const runWorker = async () => {
-    const worker = new Worker(new URL('./model-worker.js', import.meta.url), { workerData: model });
+    const worker = new Worker(new URL('./model-worker.ts', import.meta.url), { workerData: model });
     while (hasMore() && !(stop && failed > 0)) {
       const next = from + runs++;
       worker.postMessage(next);

@@ -15,7 +15,7 @@ import { readShortLength } from './short-length.ts';
  *     32 len | 0a len (10 02  1a len key  30 mod_revision)  12 len (12 len put)  1a len (0a len range)
  *     a2 06 len | 08 id
  *
- * The generated codec decodes all other forms. `bench/store.mjs` measures both ways.
+ * The generated codec decodes all other forms. `bench/store.ts` measures both ways.
  */
 export class PutEntry {
   readonly call = new PutCall();

@@ -10,7 +10,7 @@ const recentWrites = 16;
 
 /**
  * Writes zeros into a segment ahead of short writes, in the background. The log then writes into blocks that already
- * exist. Such a write changes no metadata of the file, so its sync is cheaper (bench/wal.mjs measures it). The content
+ * exist. Such a write changes no metadata of the file, so its sync is cheaper (bench/wal.ts measures it). The content
  * of the file does not change: it is zero after the last record in any case, and the log depends on that.
  */
 export class ZeroFiller {

@@ -146,7 +146,7 @@ test('a log in the background keeps its order and its size limit, and drops old 
 });
 
 describe('a process', { skip, concurrency: true }, () => {
-  const imports = `import { createLogger, openBackgroundOutput } from ${JSON.stringify(import.meta.resolve('./index.js'))};`;
+  const imports = `import { createLogger, openBackgroundOutput } from ${JSON.stringify(import.meta.resolve('./index.ts'))};`;
   const flood = `${imports}
     const logger = createLogger({ level: 'info', format: 'json', outputs: [] });
     for (let i = 0; i < 400; i++) logger.info('line ' + i, { text: 'x'.repeat(10_000) });

@@ -100,8 +100,8 @@ function entryOf(kind: InventoryEntry['kind'], { path }: PemFile, { x509 }: Pars
 /** Returns the first certificate and those of the others that lead from it to an authority. */
 function pathOf([leaf, ...others]: Chain, authorities: Chain): Chain {
   const path: ParsedCertificate[] = [];
-  for (let next = leaf; next !== undefined;) {
-    const child = next;
+  for (let next: ParsedCertificate | undefined = leaf; next !== undefined;) {
+    const child: ParsedCertificate = next;
     path.push(child);
     // Others ignore a root in the chain, and use the root in their CA file.
     const skipsRoot = anchorOf(child, authorities) !== undefined;

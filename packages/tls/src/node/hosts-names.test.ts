@@ -22,7 +22,7 @@ test('a wildcard certificate matches the first name of an address in /etc/hosts,
   const isolation = ['--map-root-user', '--mount', '--net', ...mountHosts];
   if (spawnSync('unshare', [...isolation, 'true']).status !== 0) return context.skip('needs a mount namespace');
   const { cert } = new Authority().issue({ hosts: ['*.peers.example'] });
-  const moduleUrl = (name: string) => JSON.stringify(new URL(`${name}.js`, import.meta.url));
+  const moduleUrl = (name: string) => JSON.stringify(new URL(`${name}.ts`, import.meta.url));
   const program = `
     import { appendFileSync } from 'node:fs';
     import { X509Certificate } from 'node:crypto';

@@ -7,7 +7,7 @@ const program = `
   import { once } from 'node:events';
   import { connect, createServer } from 'node:net';
   import { tryWrite } from '@quorate/base/node';
-  const { readIntoSharedBuffer } = await import(${JSON.stringify(new URL('shared-read-buffer.js', import.meta.url))});
+  const { readIntoSharedBuffer } = await import(${JSON.stringify(new URL('shared-read-buffer.ts', import.meta.url))});
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const writer = connect(server.address().port, '127.0.0.1');

@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, type TestContext, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { attempt } from '@quorate/base';
-import { waitUntil } from '@quorate/harness';
+import { bundleDir, waitUntil } from '@quorate/harness';
 import { startInMemory } from '../../testing/servers.ts';
 
-const main = fileURLToPath(new URL('../../main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 const skip = process.platform !== 'linux' && 'reads /proc';
 const runs = (pid: number) => /\) [^Z]/.test(attempt(() => readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? '');
 

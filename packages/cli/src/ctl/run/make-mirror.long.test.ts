@@ -2,12 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import type { Client } from '@quorate/client';
-import { Child, freePort, scratchDir, waitUntil } from '@quorate/harness';
+import { bundleDir, Child, freePort, scratchDir, waitUntil } from '@quorate/harness';
 import { startInMemory } from '../../testing/servers.ts';
 
-const bundle = fileURLToPath(new URL('../../bundle/ctl.cjs', import.meta.url));
+const bundle = join(bundleDir, 'ctl.cjs');
 const timeoutMs = 20_000;
 
 async function keysOf(client: Client): Promise<string[]> {

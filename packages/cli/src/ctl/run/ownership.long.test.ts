@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { bundleDir } from '@quorate/harness';
 import { startInMemory } from '../../testing/servers.ts';
 
-const main = fileURLToPath(new URL('../../main.js', import.meta.url));
+const main = join(bundleDir, 'main.js');
 
 for (const command of ['lock cron', 'elect cron me', 'elect --listen cron']) {
   test(`${command} ignores a key that a put has left below its name`, {

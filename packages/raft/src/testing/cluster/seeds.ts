@@ -6,16 +6,16 @@ import type { Activity } from './simulated-cluster.ts';
 // Random clusters of the whole library, with checks after every step. `cluster-even.long.test.ts` and
 // `cluster-odd.long.test.ts` run them.
 //
-//     npm test -- packages/raft/dist/testing/cluster                        as in every test run
-//     QUORATE_SEED=17 npm test -- packages/raft/dist/testing/cluster        only this seed
-//     QUORATE_ROUNDS=100000 npm test -- packages/raft/dist/testing/cluster  more seeds
+//     npm test -- packages/raft/src/testing/cluster                        as in every test run
+//     QUORATE_SEED=17 npm test -- packages/raft/src/testing/cluster        only this seed
+//     QUORATE_ROUNDS=100000 npm test -- packages/raft/src/testing/cluster  more seeds
 //     QUORATE_STEPS=10000 ...                                               longer runs
 //
 // A seed defines a setup (cluster-setup.ts) and a list of events (event-source.ts, script.ts), which
 // simulated-cluster.ts executes. invariants.ts and the files next to it check what must always be true, and recovery.ts
 // checks that the cluster makes progress at the end. A failing run is reduced (shrink.ts) and reported event by event
 // (report.ts). `npm run raft:mutations` tests whether all this finds errors in the library, see
-// packages/raft/scripts/mutations.mjs.
+// packages/raft/scripts/mutations.ts.
 
 /** The seeds of a mutation, and the events for each seed. */
 export const ROUNDS = 3000;
@@ -50,7 +50,7 @@ export function runSeeds(env: Readonly<Record<string, string | undefined>>, firs
     const outcome = runSeed(seed, steps);
     if (outcome.failure !== undefined) {
       const set = env.QUORATE_STEPS === undefined ? '' : `QUORATE_STEPS=${steps} `;
-      const again = `QUORATE_SEED=${seed} ${set}npm test -- packages/raft/dist/testing/cluster`;
+      const again = `QUORATE_SEED=${seed} ${set}npm test -- packages/raft/src/testing/cluster`;
       throw new Error(`seed ${seed}: ${reportFailure(outcome, again)}`, { cause: outcome.failure });
     }
     for (const name of names) totals[name] += outcome.activity[name];

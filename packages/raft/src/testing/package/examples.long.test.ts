@@ -40,7 +40,7 @@ for (const { file, output, globals } of examples) {
 
   test(`${file} runs with the functions of a browser only`, () => {
     const flags = ['--experimental-vm-modules', '--no-warnings'];
-    assert.equal(run(...flags, 'scripts/browser.mjs', file, ...globals), output);
+    assert.equal(run(...flags, 'scripts/browser.ts', file, ...globals), output);
   });
 
   test(`${file} is the same in the README`, () => {

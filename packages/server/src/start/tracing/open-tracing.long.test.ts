@@ -70,7 +70,7 @@ test('a collector that does not respond delays closing only up to the time limit
 
 /** Returns how many modules of OpenTelemetry a process has loaded when its member serves clients. */
 async function loadedWith(flags: Record<string, string>): Promise<number> {
-  const entry = new URL('../../index.js', import.meta.url).href;
+  const entry = new URL('../../index.ts', import.meta.url).href;
   const program = `
     import { registerHooks } from 'node:module';
     const urls = [];

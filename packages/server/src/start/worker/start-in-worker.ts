@@ -79,7 +79,9 @@ export async function startInWorker(
  */
 function workerModule(): URL {
   const base: string | undefined = import.meta.url;
-  const path = base?.startsWith('file:') ? pathBeside(base, 'member-worker.js') : undefined;
+  const path = base?.startsWith('file:')
+    ? pathBeside(base, `member-worker${base.endsWith('.ts') ? '.ts' : '.js'}`)
+    : undefined;
   if (path !== undefined && existsSync(path)) return pathToFileURL(path);
   throw new CodedError(
     'embed/option',

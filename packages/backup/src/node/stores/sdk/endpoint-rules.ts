@@ -1,6 +1,6 @@
 // The SDK exports these rules only bound to `process.env` and to its own parser. But each store has its own variables,
 // and that parser misses profiles that the AWS CLI finds, which would send the backup to AWS. In a bundle,
-// scripts/bundling.mjs replaces this file with the two modules.
+// scripts/bundling.ts replaces this file with the two modules.
 import { createRequire } from 'node:module';
 
 export type Values = Readonly<Record<string, string>>;

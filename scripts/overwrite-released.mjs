@@ -1,4 +1,0 @@
-// Every process of the tests loads this module first, so that code which keeps borrowed bytes reads wrong ones.
-import { BufferPool } from '../packages/base/dist/buffer-pool.js';
-
-BufferPool.overwritesReleased = true;

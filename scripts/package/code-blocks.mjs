@@ -1,5 +1,0 @@
-/** Returns the JavaScript and TypeScript blocks of a Markdown text, including those in lists. @param {string} text */
-export function codeBlocks(text) {
-  const blocks = text.matchAll(/^ *```([cm]?[jt]s|javascript|typescript)\b[^\n]*\n(.*?)^ *```/gms);
-  return [...blocks].map(([, language, code]) => ({ code, isTypeScript: /ts$|^type/.test(language) }));
-}

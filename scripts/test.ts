@@ -1,0 +1,84 @@
+// Runs the tests.
+//
+//     npm test                        the quick tests
+//     npm test -- --long              the long tests (`*.long.test.ts`)
+//     npm test -- --nightly           the longest tests (`*.nightly.test.ts`)
+//     npm test -- packages/raft/src   all tests of folders, files or modules; further options go to `node --test`
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root } from './checkout.ts';
+import { testEnvironment } from './test-environment.ts';
+import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.ts';
+
+const batchFilesMax = 120;
+/** Smaller packages share their processes with each other. */
+const ownBatchFilesMin = 20;
+const flagsFile = join(import.meta.dirname, 'quick-test-flags.ts');
+/** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
+const needsOwnProcess =
+  /^(?:before|after)Each\(|^process\.env\.\w+ =|Reflect\.deleteProperty|setFlagsFromString|syncBuiltinESMExports|memoryUsage|getActiveResourcesInfo/m;
+
+/**
+ * Lets the quick test files of a package share processes, because loading the package takes longer than most tests.
+ * @param folder gets a file for each batch, which imports its test files
+ */
+function batchesOf(files: string[], folder: string) {
+  const alone = files.filter((path) => isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8')));
+  const shared = files.filter((path) => !alone.includes(path));
+  const packages = shared.map((path) => packageOf(root, path));
+  const groups = packages.map((name) =>
+    packages.filter((other) => other === name).length < ownBatchFilesMin ? 'others' : name,
+  );
+  const batches = [...new Set(groups)]
+    .flatMap((name) => {
+      const paths = shared.filter((_, i) => groups[i] === name);
+      const count = Math.ceil(paths.length / batchFilesMax);
+      const size = Math.ceil(paths.length / count);
+      return Array.from({ length: count }, (_, i) => ({ name, paths: paths.slice(i * size, (i + 1) * size) }));
+    })
+    // Node.js starts the files in the order of their names. A large batch at the end would leave processors idle.
+    .sort((a, b) => b.paths.length - a.paths.length)
+    .map(({ name, paths }, i) => {
+      const batch = join(folder, `${String(i).padStart(2, '0')}-${name}.test.mjs`);
+      const imports = [...paths, flagsFile].map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`);
+      writeFileSync(batch, imports.join(''));
+      return batch;
+    });
+  return [...batches, ...alone];
+}
+
+/** npm starts a script in the root, so a path may also be relative to the caller's folder. */
+function testsNamed(name: string) {
+  const folders = [process.env.INIT_CWD ?? '.', root];
+  const found = folders.map((folder) => testFiles(resolve(folder, name))).find(({ length }) => length > 0);
+  if (found !== undefined) return found;
+  console.error(`test: ${name} has no tests`);
+  process.exit(1);
+}
+
+/** The value of these options may also be the next word. */
+const takesValue = /^--test-(?:name-pattern|skip-pattern|reporter|concurrency|timeout)$/;
+const words = process.argv.slice(2).flatMap((word, i, all) => {
+  if (takesValue.test(all[i - 1] ?? '')) return [];
+  return takesValue.test(word) ? [`${word}=${all[i + 1] ?? ''}`] : [word];
+});
+const names = words.filter((word) => !word.startsWith('-'));
+const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
+const options = words.filter((word) => word.startsWith('-') && word !== `--${tier}`);
+const files = names.length > 0 ? [...new Set(names.flatMap(testsNamed))] : testsOfTier(root, tier);
+mkdirSync(join(root, '.build'), { recursive: true });
+const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
+const hasReporter = options.some((option) => option.startsWith('--test-reporter='));
+const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.ts', import.meta.url)}`];
+// Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
+const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${testTimeoutMs}`];
+const preloads = ['cache-code.ts', 'limit-test-file.ts', 'overwrite-released.ts'].map(
+  (name) => `--import=${new URL(name, import.meta.url)}`,
+);
+const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
+const result = spawnSync(process.execPath, args, { cwd: root, env: testEnvironment, stdio: 'inherit' });
+rmSync(batchFolder, { recursive: true });
+process.exit(result.status ?? 1);
