@@ -10,11 +10,15 @@ import { bundlePage, pages } from './web-pages.ts';
 export async function bundleCommand() {
   const folder = join(root, '.build', 'bundle');
   const entryPoints = { main: 'packages/cli/src/main.ts' };
-  const { files } = await bundleWithCommand(folder, entryPoints);
+  const [{ files }, quickFiles, pageFiles] = await Promise.all([
+    bundleWithCommand(folder, entryPoints),
+    bundleQuickFiles(),
+    Promise.all(pages.map(async (page) => [page, await bundlePage(page)] as const)),
+  ]);
+  for (const [name, contents] of Object.entries(quickFiles)) files.set(join(folder, name), contents);
+  for (const [page, own] of pageFiles)
+    for (const [name, contents] of own) files.set(join(folder, page, name), contents);
   // This folder has the compiled code of the earlier bundle.
   rmSync(join(root, '.build', 'code-cache'), { recursive: true, force: true });
-  for (const page of pages)
-    for (const [name, contents] of await bundlePage(page)) files.set(join(folder, page, name), contents);
-  for (const [name, contents] of Object.entries(await bundleQuickFiles())) files.set(join(folder, name), contents);
   writeBundle(folder, files, entryPoints);
 }

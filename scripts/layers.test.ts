@@ -77,10 +77,10 @@ export function withoutCommentsAndStrings(text: string) {
   );
 }
 
-/** The copy of a date and the prototype of dates depend on no clock. */
-const dateCopies = /new Date\((?:\w+|\(\w+ as Date\))\.getTime\(\)\)|Date\.prototype/g;
+/** These uses of dates depend on no clock. */
+const pureDates = /new Date\((?!\))|Date\.(?:prototype|parse)/g;
 const impure =
-  /\b(?:Date\b(?=\s*[.(])|new Date\b|Math\.random|performance\.|process\.|setTimeout\b|setInterval\b|setImmediate\b|queueMicrotask\b|require\s*\(|Buffer\.)/;
+  /\b(?:Date\b(?=\s*[.(])|new Date\b|Temporal\.Now|Math\.random|performance\.|process\.|setTimeout\b|setInterval\b|setImmediate\b|queueMicrotask\b|require\s*\(|Buffer\.)/;
 const importPattern =
   /(?:^|\n)\s*(?:import|export)\s[^;'"]*?from\s*['"]([^'"]+)['"]|(?:^|\n)\s*import\s*['"]([^'"]+)['"]|import\(\s*['"]([^'"]+)['"]/g;
 
@@ -119,7 +119,7 @@ export function violations(packageName: string, fileName: string, text: string, 
       found.push(`pure code imports ${name} from an edge file of ${specifier}`);
   }
   if (!edge) {
-    const match = impure.exec(withoutCommentsAndStrings(text).replace(dateCopies, ''));
+    const match = impure.exec(withoutCommentsAndStrings(text).replace(pureDates, ''));
     if (match) found.push(`impure: ${match[0]}`);
   }
   return found;

@@ -4,8 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './checkout.ts';
-import { brokenCitations, brokenLinks, brokenTargets, unreachablePages } from './docs/links.ts';
-import { releasedLinks } from './docs/released-links.ts';
+import { brokenCitations, brokenLinks, unreachablePages } from './docs/links.ts';
 import { temporaryFolder } from './docs/temporary-folder.ts';
 import { relinkPages } from './package/relink.ts';
 
@@ -15,11 +14,6 @@ const docs = 'docs';
 test('the links of all pages lead to a file and a heading', () => assert.deepEqual(brokenLinks(root), []));
 
 test('the pages that comments cite exist', () => assert.deepEqual(brokenCitations(root), []));
-
-test('the links in the messages and alerts of the releases lead to a page and a heading', () => {
-  const gone = ['gone.md', 'memory.md#gone'];
-  assert.deepEqual(brokenTargets(join(root, docs), [...releasedLinks, ...gone]), gone);
-});
 
 test('links lead to every page', () => {
   assert.deepEqual(unreachablePages(root), []);

@@ -75,7 +75,7 @@ const hasReporter = options.some((option) => option.startsWith('--test-reporter=
 const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.ts', import.meta.url)}`];
 // Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
 const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${testTimeoutMs}`];
-const preloads = ['cache-code.ts', 'limit-test-file.ts', 'overwrite-released.ts'].map(
+const preloads = ['limit-test-file.ts', 'overwrite-released.ts'].map(
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
 const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];

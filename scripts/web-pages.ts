@@ -30,7 +30,7 @@ export async function bundlePage(page: string): Promise<Map<string, Buffer>> {
     splitting: isModule,
     minify: true,
     format: isModule ? 'esm' : 'iife',
-    target: ['chrome126', 'firefox126', 'safari18'],
+    target: ['chrome145', 'firefox144', 'safari26.2'],
     jsx: 'automatic',
     jsxImportSource: 'preact',
     // The content security policy forbids WebAssembly, and Firefox logs each attempt as an error.

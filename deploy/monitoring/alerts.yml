@@ -288,7 +288,7 @@ groups:
           description: >-
             The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Compact
             the history. If that is not enough, restart all members with a higher memory limit, or delete keys and compact.
-          runbook: docs/memory.md#how-much-a-member-needs
+          runbook: docs/operations.md#how-much-a-member-needs
 
       - alert: QuorateKeyMemoryFull
         expr: quorate_memory_index_bytes / (quorate_memory_index_limit_bytes > 0) >= 0.95
@@ -299,7 +299,7 @@ groups:
           description: >-
             The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Compact
             the history. If that is not enough, restart all members with a higher memory limit, or delete keys and compact.
-          runbook: docs/memory.md#how-much-a-member-needs
+          runbook: docs/operations.md#how-much-a-member-needs
 
       - alert: QuorateWriteLimitNear
         expr: max by (namespace, job, name, resource) (quorate_limit_usage / quorate_limit_max) >= 0.9

@@ -123,12 +123,6 @@ export function brokenLinks(root: string) {
   });
 }
 
-/** Returns the targets that lead nowhere from a folder. */
-export function brokenTargets(root: string, targets: string[]) {
-  const site = new Site(root);
-  return targets.filter((target) => site.problemOf('README.md', target) !== undefined);
-}
-
 /**
  * Returns the citations in source files that lead nowhere. They are relative to the repository or to the package.
  */

@@ -7,7 +7,6 @@ import { declarationsOf, publishedPath } from './declarations.ts';
 /** The sources by the names of their files in `dist`. */
 export const modules: Record<string, string> = {
   index: 'packages/server/src/index.ts',
-  parts: 'packages/server/src/parts.ts',
   config: 'packages/server/src/config/index.ts',
   version: 'packages/server/src/version.ts',
   client: 'packages/client/src/index.ts',

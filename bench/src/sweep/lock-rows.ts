@@ -89,9 +89,9 @@ export const lockRows: readonly Row[] = [
       return {
         async run(wire) {
           const observers = times(scene.size, () => wire.open(Observe, [{ name }]));
-          const receive = (count: number) => Promise.all(observers.map((observer) => observer.count(count)));
-          await receive(1);
-          await Promise.all([receive(4), repeat(4, () => proclaim(scene.direct), 1)]);
+          const receive = () => Promise.all(observers.map((observer) => observer.count(1)));
+          await receive();
+          await repeat(4, () => Promise.all([receive(), proclaim(scene.direct)]), 1);
           for (const observer of observers) observer.close();
         },
       };

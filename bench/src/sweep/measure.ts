@@ -67,14 +67,19 @@ export function measureScene(stage: Stage, row: Row, options: SceneOptions): Pro
   return inScene(stage, row, options, async (operation) => {
     const costs = new Map<Interface, Cost>();
     for (const via of interfaces) {
-      const runFor = (cpuMs: number) => repeatRuns(() => measureRun(stage, row, operation, via), cpuMs, rounds);
-      // A tool starts anew with each run.
-      const isCompiled = stage.target !== 'etcd' && row.subject !== 'tool';
-      if (row.subject !== 'tool') await runFor(isLarge && isCompiled ? warmUpMs : 0);
+      const measure = () => measureRun(stage, row, operation, via);
       const stall = () => measureStall(stage, row, operation, via);
-      let stallMs = isLarge && isCompiled ? await stall() : 0;
-      if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, await stall());
-      const runs = await runFor(measuredMs);
+      let stallMs = 0;
+      // A tool starts anew with each run, so it needs no warm-up.
+      if (row.subject !== 'tool' && isLarge && stage.target !== 'etcd') {
+        // The last run of the warm-up measures the stall. If a single run is long enough, it is the whole warm-up.
+        const first = await stall();
+        const isWarm = first.cpuMs >= warmUpMs * rounds;
+        if (!isWarm) await repeatRuns(measure, warmUpMs, rounds);
+        stallMs = (isWarm && first.stallMs <= doubtfulStallMs ? first : await stall()).stallMs;
+        if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, (await stall()).stallMs);
+      } else if (row.subject !== 'tool') await measure();
+      const runs = await repeatRuns(measure, measuredMs, rounds);
       const peakBytes = Math.max(...runs.map((run) => run.peakBytes));
       costs.set(via, { cpuMs: totalMs(runs) / runs.length, peakBytes, stallMs });
     }
@@ -106,11 +111,11 @@ async function measureRun(stage: Stage, { subject }: Row, operation: Operation, 
   const pids = subject === 'tool' ? [] : via === 'proxy' ? [server.pid, stage.proxyPid] : [server.pid];
   const cpuMs = (): number =>
     pids.reduce((sum, pid) => sum + exactCpuMs(pid), tools.cpuMs + (subject === 'client' ? ownCpuMs() : 0));
-  await withTimeout(operation.prepare?.(wire));
+  await withTimeout(via, operation.prepare?.(wire));
   for (const pid of pids) resetPeakBytes(pid);
   tools.takePeakBytes();
   const beforeMs = cpuMs();
-  await withTimeout(operation.run(wire));
+  await withTimeout(via, operation.run(wire));
   return {
     cpuMs: cpuMs() - beforeMs,
     peakBytes: pids.reduce((sum, pid) => sum + readUsage(pid).peakBytes, tools.takePeakBytes()),
@@ -119,15 +124,17 @@ async function measureRun(stage: Stage, { subject }: Row, operation: Operation, 
 
 /** The stall has a run of its own, because reading the member's metrics costs more than some operations. */
 async function measureStall({ server, wires }: Stage, { subject }: Row, operation: Operation, via: Interface) {
-  await withTimeout(operation.prepare?.(wires[via]));
+  await withTimeout(via, operation.prepare?.(wires[via]));
   await readDelays(server);
   const ownDelays = monitorEventLoopDelay({ resolution: delayResolutionMs });
   if (subject === 'client') ownDelays.enable();
   const [memberShare, ownShare] = [watchRunningShare(server.pid), watchRunningShare(process.pid)];
-  await withTimeout(operation.run(wires[via]));
+  const beforeMs = exactCpuMs(server.pid);
+  await withTimeout(via, operation.run(wires[via]));
+  const cpuMs = exactCpuMs(server.pid) - beforeMs;
   ownDelays.disable();
   const ownMs = ownShare() * (ownDelays.max / nanosecondsPerMs - delayResolutionMs);
-  return Math.max(ownMs, memberShare() * (await readDelays(server)).max);
+  return { cpuMs, stallMs: Math.max(ownMs, memberShare() * (await readDelays(server)).max) };
 }
 
 function ownCpuMs(): number {
@@ -135,10 +142,10 @@ function ownCpuMs(): number {
   return (user + system) / 1000;
 }
 
-async function withTimeout(work: Promise<unknown> | undefined): Promise<void> {
+async function withTimeout(via: Interface, work: Promise<unknown> | undefined): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no result after ${runTimeoutMs / 1000} s`)), runTimeoutMs);
+    timer = setTimeout(() => reject(new Error(`no result by ${via} after ${runTimeoutMs / 1000} s`)), runTimeoutMs);
   });
   await Promise.race([work, timeout]).finally(() => clearTimeout(timer));
 }

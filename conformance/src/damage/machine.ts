@@ -76,7 +76,8 @@ export class Machine {
       ...(fixture.hasWalDir && { 'wal-dir': this.placeOf('member/wal') }),
     };
     const args = Object.entries(this.flags).map(([name, value]) => `--${name}=${value}`);
-    this.config = makeConfig(parseArguments(args), { sharesProcess: true });
+    const walShape = { segmentBytes: 512 * 1024, preallocation: 'sparse' } as const;
+    this.config = { ...makeConfig(parseArguments(args)), tuning: { walShape } };
   }
 
   placeOf(path: string): string {
@@ -182,7 +183,6 @@ export class Machine {
       passwords: new Passwords(noHashing),
       connect: () => noPeers,
       resolver: { resolve: unreachable },
-      walShape: { segmentBytes: 512 * 1024, preallocation: 'sparse' },
       onFatal: () => {},
     };
   }

@@ -27,7 +27,7 @@ storage:
   # Empty means the default class.
   className: ""
 
-# A member keeps to its memory limit, which must be at least 128Mi. docs/memory.md says how many keys fit.
+# A member keeps to its memory limit, which must be at least 128Mi. docs/operations.md says how many keys fit.
 resources:
   requests: { cpu: 500m, memory: 512Mi }
   limits: { memory: 2Gi }

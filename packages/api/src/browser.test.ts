@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { allocate as allocateWithBuffer } from './allocate.ts';
-import { encodeBase64 as encodeWithBuffer } from './base64.ts';
 import * as withBuffer from './utf8.ts';
 
 // Loads the modules that use functions of Node once more without `Buffer`, as a browser does. They import no other
@@ -9,7 +8,6 @@ import * as withBuffer from './utf8.ts';
 const keptBuffer = globalThis.Buffer;
 Reflect.deleteProperty(globalThis, 'Buffer');
 const utf8 = (await import(`./utf8.ts${'?browser'}`)) as typeof import('./utf8.ts');
-const base64 = (await import(`./base64.ts${'?browser'}`)) as typeof import('./base64.ts');
 const memory = (await import(`./allocate.ts${'?browser'}`)) as typeof import('./allocate.ts');
 globalThis.Buffer = keptBuffer;
 
@@ -28,15 +26,6 @@ test('text is encoded and decoded in the same way without Buffer', () => {
   for (const broken of [[0xff], [0x61, 0xc3], [0xed, 0xa0, 0x80]]) {
     assert.equal(utf8.decodeUtf8(Uint8Array.from(broken), 0, broken.length), undefined);
     assert.ok(utf8.decodeUtf8Lossy(Uint8Array.from(broken), 0, broken.length).includes('\ufffd'));
-  }
-});
-
-test('base64 is encoded in the same way without Buffer', () => {
-  assert.notEqual(base64.encodeBase64, encodeWithBuffer);
-  for (let length = 0; length < 70; length++) {
-    const bytes = Uint8Array.from({ length: length + 1 }, (_, i) => i * 37 + length).subarray(1);
-    assert.equal(base64.encodeBase64(bytes), Buffer.from(bytes).toString('base64'));
-    assert.equal(encodeWithBuffer(bytes), Buffer.from(bytes).toString('base64'));
   }
 });
 

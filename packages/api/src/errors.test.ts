@@ -49,9 +49,6 @@ test('gRPC status numbers have their names and HTTP statuses', () => {
   assert.equal(httpStatusOf(99), 500);
 });
 
-test('the error of a full key index names the restart that a raised limit needs, and its earlier text stays known', () => {
+test('the error of a full key index names the restart that a raised limit needs', () => {
   assert.match(errors.MemoryFull.message, /restart the member/);
-  const earlier =
-    'etcdserver: the member has no memory for more keys or leases; compact the history, or raise the memory limit';
-  assert.equal(errorSymbolOf(earlier), 'MemoryFull');
 });

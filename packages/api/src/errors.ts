@@ -239,12 +239,8 @@ const symbolByMessage: ReadonlyMap<string, ErrorSymbol> = new Map(
   (Object.keys(errors) as ErrorSymbol[]).reverse().map((symbol) => [errors[symbol].message, symbol]),
 );
 
-/** A preview build sends this error without its advice, or with another advice. */
-const previewBuildMemoryFull = 'etcdserver: the member has no memory for more keys or leases';
-
 /** Returns the symbol of the error with exactly this message. Like etcd's client, the function ignores the status. */
 export function errorSymbolOf(message: string): ErrorSymbol | undefined {
-  if (message.startsWith(previewBuildMemoryFull)) return 'MemoryFull';
   return symbolByMessage.get(message);
 }
 

@@ -13,7 +13,7 @@ const releaseTag = (50_001 << 3) | 2;
 /** The response of {@link instanceStatus}. The instance id is empty if the member does not know the id. */
 export interface InstanceStatus extends StatusResponse {
   readonly instance: string;
-  /** The release of Quorate, such as `0.1.0`. It is missing in the response of etcd and of a preview build. */
+  /** The release of Quorate, such as `0.1.0`. It is missing in the response of etcd. */
   readonly release?: string;
 }
 

@@ -90,7 +90,7 @@ export interface LoadPoint extends LoadRates {
 
 /** The state of a member, and the load of the requests that this member has received. */
 export interface MemberLoad extends LoadTables {
-  /** The release of Quorate, such as `0.1.0`. A preview build does not report it. */
+  /** The release of Quorate, such as `0.1.0`. */
   readonly release?: string | undefined;
   /** The wall-clock time of the member. */
   readonly timeMs: number;

@@ -48,7 +48,7 @@ export interface MemberStatus extends SearchResult {
   readonly leader: bigint;
   readonly appliedIndex: number;
   readonly revision: number;
-  /** A digest of the member's `--initial-cluster-token`. Preview builds send neither this field nor the next ones. */
+  /** A digest of the member's `--initial-cluster-token`. */
   readonly clusterToken?: string | undefined;
   /** The member has a join token, and the request was not signed with it. */
   readonly refusesJoinToken?: boolean;

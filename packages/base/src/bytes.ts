@@ -1,18 +1,5 @@
-/** Undocumented functions of Node's Buffer that are much faster than a loop. Other runtimes may lack them. */
-interface NativeBytes {
-  latin1Slice(this: Uint8Array, start: number, end: number): string;
-  latin1Write(this: Uint8Array, text: string, offset: number, length: number): number;
-}
-
-interface BufferStatics {
-  readonly prototype: Partial<NativeBytes>;
-  byteLength(text: string, encoding?: string): number;
-  compare(a: Uint8Array, b: Uint8Array): number;
-  allocUnsafeSlow(size: number): Uint8Array;
-}
-
-const native = (globalThis as { Buffer?: BufferStatics }).Buffer;
-const { latin1Slice, latin1Write } = native?.prototype ?? {};
+/** Browsers have no Buffer. Its methods also accept a plain Uint8Array. */
+const native = typeof Buffer === 'function' ? Buffer : undefined;
 
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
@@ -67,8 +54,8 @@ export function concatBytes(chunks: readonly Uint8Array[]): Uint8Array {
  * Converts each byte to one character. Such strings sort (`<`) like the bytes and are fast to hash. Therefore maps and
  * indexes store keys in this form, with an overhead of 12 bytes instead of about a hundred for a typed array.
  */
-export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) => string = latin1Slice
-  ? (bytes, start = 0, end = bytes.length) => latin1Slice.call(bytes, start, end)
+export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) => string = native
+  ? (bytes, start = 0, end = bytes.length) => native.prototype.toString.call(bytes, 'latin1', start, end)
   : (bytes, start = 0, end = bytes.length) => {
       let text = '';
       for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i] as number);
@@ -76,8 +63,8 @@ export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) 
     };
 
 /** Writes a latin1 string at `position` and returns the position after it. */
-export const writeLatin1: (text: string, target: Uint8Array, position: number) => number = latin1Write
-  ? (text, target, position) => position + latin1Write.call(target, text, position, text.length)
+export const writeLatin1: (text: string, target: Uint8Array, position: number) => number = native
+  ? (text, target, position) => position + native.prototype.write.call(target, text, position, text.length, 'latin1')
   : (text, target, position) => {
       for (let i = 0; i < text.length; i++) target[position + i] = text.charCodeAt(i);
       return position + text.length;
@@ -90,13 +77,6 @@ export function latin1ToBytes(text: string): Uint8Array {
   return bytes;
 }
 
-interface TextCodec {
-  encode(text: string): Uint8Array;
-  decode(bytes: Uint8Array): string;
-}
-type CodecConstructor = new (label?: string, options?: { fatal?: boolean }) => TextCodec;
-declare const TextEncoder: CodecConstructor;
-declare const TextDecoder: CodecConstructor;
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8');
 
@@ -107,13 +87,6 @@ export function utf8ToBytes(text: string): Uint8Array {
 /** Decodes UTF-8. Invalid sequences become U+FFFD. */
 export function utf8FromBytes(bytes: Uint8Array): string {
   return utf8Decoder.decode(bytes);
-}
-
-/** Returns lower-case hexadecimal digits. */
-export function hexFromBytes(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += (byte < 16 ? '0' : '') + byte.toString(16);
-  return text;
 }
 
 /** Reads an unsigned 64-bit big-endian integer as a number; returns NaN when it is not a safe integer. */

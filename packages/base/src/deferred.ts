@@ -1,14 +1,11 @@
 /** A promise with its `resolve` and `reject` functions. A rejection never counts as unhandled. */
 export class Deferred {
   readonly promise: Promise<void>;
-  resolve: () => void = () => {};
-  reject: (error: unknown) => void = () => {};
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
 
   constructor() {
-    this.promise = new Promise((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
+    ({ promise: this.promise, resolve: this.resolve, reject: this.reject } = Promise.withResolvers<void>());
     this.promise.catch(() => undefined);
   }
 }

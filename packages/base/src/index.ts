@@ -46,7 +46,7 @@ export { Slice, SliceScheduler, type SliceSchedulerOptions, type WorkOptions } f
 export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { joined, type MaybeSplit, SplitBytes } from './split-bytes.ts';
 export { finishSteps, type Steps } from './steps.ts';
-export { encodingOf } from './text-encoding.ts';
+export { encodingOf, textFromFile } from './text-encoding.ts';
 export { throwUncaught } from './throw-uncaught.ts';
 export * from './timers.ts';
 export * from './value-loss.ts';

@@ -558,7 +558,7 @@ function keepSome(changes: readonly DirectoryChange[], random: Random): void {
 }
 
 function isOpen(node: MemoryNode | undefined): boolean {
-  return node instanceof MemoryDirectory ? [...node.current.values()].some(isOpen) : (node?.handles.size ?? 0) > 0;
+  return node instanceof MemoryDirectory ? node.current.values().some(isOpen) : (node?.handles.size ?? 0) > 0;
 }
 
 function segments({ isWindows }: Disk, path: string): string[] {

@@ -1,5 +1,10 @@
-/** Returns the encoding of a file's byte order mark, or UTF-8 if there is none. */
-export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
-}
+import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
+
+/**
+ * Decodes a text file as the Encoding Standard does: UTF-8, or UTF-16 after a byte order mark. Invalid bytes become
+ * U+FFFD.
+ */
+export const textFromFile = (bytes: Uint8Array): string => legacyHookDecode(bytes);
+
+/** Returns the encoding in which {@link textFromFile} reads a file that begins with these bytes. */
+export const encodingOf = (bytes: Uint8Array): string => getBOMEncoding(bytes) ?? 'utf-8';

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** Bun and Deno may lack this function. */
+/** Deno lacks this function. */
 const newer = nodeModule as { enableCompileCache?(directory: string): unknown };
 
 const writableByOthers = 0o022;

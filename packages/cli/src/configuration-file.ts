@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { attempt, encodingOf, reasonOf } from '@quorate/base';
+import { attempt, encodingOf, reasonOf, textFromFile } from '@quorate/base';
 import { type FileSource, isRestrictingKey, refuseMisplaced, type SettingNote, UsageError } from 'quorate/config';
 import {
   type Document,
@@ -54,12 +54,11 @@ export function readConfigurationFile(path: string): ConfigurationFile {
     const call = (error as NodeJS.ErrnoException).code === 'EISDIR' ? 'read' : 'open';
     throw new UsageError(`${call} ${path}: ${systemErrorText(error)}`, 1, 'verify', {}, { reason: reasonOf(error) });
   }
-  const encoding = encodingOf(bytes);
   const lineCounter = new LineCounter();
   const file: FileText = {
-    text: decode(bytes, encoding),
+    text: decode(bytes),
     lineAt: (offset) => lineCounter.linePos(offset).line,
-    hasInvalidUtf8: (line) => encoding === 'utf-8' && !isUtf8(lineOf(bytes, line)),
+    hasInvalidUtf8: (line) => encodingOf(bytes) === 'utf-8' && !isUtf8(lineOf(bytes, line)),
   };
   return parseConfiguration(file, lineCounter);
 }
@@ -80,8 +79,8 @@ function refuseEncoding(line: number): never {
   refuse('invalid UTF-8', line, 'save the file as UTF-8');
 }
 
-function decode(bytes: Buffer, encoding: string): string {
-  const text = new TextDecoder(encoding).decode(bytes).replace(/^\uFEFF+/, '');
+function decode(bytes: Buffer): string {
+  const text = textFromFile(bytes).replace(/^\uFEFF+/, '');
   const nul = text.indexOf('\0');
   if (nul >= 0) {
     const line = text.slice(0, nul).split('\n').length;

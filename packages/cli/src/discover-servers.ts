@@ -3,7 +3,7 @@ import { connect } from 'node:tls';
 import type { Logger } from '@quorate/base';
 import { sharedResolver, unrefClock } from '@quorate/base/node';
 import { verifyServerOptions } from '@quorate/tls/node';
-import { srvResolver } from 'quorate';
+import { srvResolver } from 'quorate/parts';
 
 /** Configures which SRV records to look up, and which servers to accept. */
 export interface DiscoveryOptions {

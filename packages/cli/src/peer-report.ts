@@ -1,16 +1,10 @@
 import { type Clock, type LogFields, memberWarnings, quorumOf, repeat, type Timer } from '@quorate/base';
 import type { MemberInfo } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
+import type { OpenedMember } from 'quorate';
 import { tolerance } from './quorum-text.ts';
 
 type Peer = Pick<MemberInfo, 'id' | 'name' | 'peerUrls' | 'isLearner'>;
-
-/** The parts of a member that the report reads. */
-export interface OpenMember {
-  readonly cluster: { readonly members: readonly Peer[] };
-  isConnectedTo(id: bigint): boolean;
-  isWorking(id: bigint): boolean;
-}
 
 const checkIntervalMs = 1_000;
 
@@ -32,7 +26,7 @@ export const describeMember = ({ id, name, peerUrls }: Peer): string =>
 export class PeerReport {
   private readonly clock: Clock;
   private readonly write: (text: string) => void;
-  private member: OpenMember | undefined;
+  private member: OpenedMember | undefined;
   private timer: Timer | undefined;
   private isReady = false;
   private lastText = '';
@@ -47,7 +41,7 @@ export class PeerReport {
   }
 
   /** A member that the autopilot has restarted replaces the earlier one. */
-  follow(member: OpenMember): void {
+  follow(member: OpenedMember): void {
     this.member = member;
     this.timer ??= repeat(this.clock, checkIntervalMs, () => this.check());
   }
@@ -79,7 +73,7 @@ export class PeerReport {
     return aboutConnections.includes(message);
   }
 
-  private reportDrift({ cluster }: OpenMember, id: bigint, drift: unknown): void {
+  private reportDrift({ cluster }: OpenedMember, id: bigint, drift: unknown): void {
     const peer = cluster.members.find((member) => member.id === id);
     if (peer === undefined || this.drifting.has(id)) return;
     this.drifting.add(id);

@@ -2,10 +2,11 @@ import { type Clock, memberWarnings } from '@quorate/base';
 import { unrefClock } from '@quorate/base/node';
 import type { LoggerOptions, ProgramLogger } from '@quorate/telemetry/node';
 import { listed, printable } from '@quorate/text-formats';
+import type { OpenedMember } from 'quorate';
 import type { MemberConfig, RawSettings } from 'quorate/config';
 import type { Program } from './command-line/command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
-import { describeMember, type OpenMember, PeerReport } from './peer-report.ts';
+import { describeMember, PeerReport } from './peer-report.ts';
 
 /**
  * Returns the settings of the log for a person who starts a member from the shell of a terminal: readable lines, and of
@@ -84,7 +85,7 @@ export class StartLog implements ProgramLogger {
   }
 
   /** Begins to report the connections of the member. */
-  opened(member: OpenMember): void {
+  opened(member: OpenedMember): void {
     this.peers?.follow(member);
   }
 
@@ -111,7 +112,7 @@ export function readyText(clientUrls: readonly string[], dataDir: string): strin
 export function warnOfOtherMembers(
   program: Pick<Program, 'stderr'>,
   config: MemberConfig,
-  { cluster }: OpenMember,
+  { cluster }: OpenedMember,
 ): void {
   // After a crash in the first start, the members may be only in the log.
   if (cluster.members.length === 0) return;

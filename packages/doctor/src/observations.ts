@@ -65,7 +65,7 @@ export interface SettingValue {
 /** The facts that only the metrics have. */
 export interface MetricsDetails {
   readonly isQuorate: boolean;
-  /** The release of Quorate. A preview build does not report it. */
+  /** The release of Quorate. */
   readonly release?: string | undefined;
   /** The minor version that the cluster has agreed on, such as `3.7`. */
   readonly clusterVersion?: string | undefined;

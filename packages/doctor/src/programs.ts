@@ -4,7 +4,7 @@ import { programOf } from './cluster-view.ts';
 import { groupsOf } from './finding.ts';
 import { metricsOf, type Responder } from './observations.ts';
 
-/** Returns the release of Quorate, or undefined for etcd and for a preview build. */
+/** Returns the release of Quorate, or undefined for etcd. */
 export const quorateReleaseOf = ({ now }: Responder): string | undefined => metricsOf(now)?.release;
 
 /** Returns a text such as `Quorate 0.1.0` or `etcd 3.6.5`, or undefined if the program is unknown. */

@@ -80,8 +80,7 @@ export class RecentCalls implements HandlerWrapper {
       startedMs: clock.nowMs(),
     };
     const name = `grpc.Recv.${path.slice(1, path.lastIndexOf('/'))}`;
-    const service = this.services.get(name) ?? new ServiceCalls();
-    this.services.set(name, service);
+    const service = this.services.getOrInsertComputed(name, () => new ServiceCalls());
     service.active.add(record);
     return (end) => {
       const tookMs = clock.nowMs() - record.startedMs;

@@ -95,11 +95,7 @@ export class EndpointPool implements Upstream {
     }
     const endpoint = order[this.nextIndex % order.length] as string;
     this.nextIndex = (this.nextIndex + 1) % order.length;
-    let client = this.clients.get(endpoint);
-    if (client === undefined) {
-      client = this.openClient(endpoint);
-      this.clients.set(endpoint, client);
-    }
+    const client = this.clients.getOrInsertComputed(endpoint, () => this.openClient(endpoint));
     return client;
   }
 }

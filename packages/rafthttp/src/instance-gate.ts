@@ -32,7 +32,7 @@ const openPaths = new Set(['/members', '/version', probingPath, instancePath, au
 function checkRequest(gate: InstanceGate, request: IncomingPeerRequest): Admission {
   const header = (name: string) => request.header(name);
   const text = header(PeerHeader.instance);
-  // etcd and preview builds name no instance.
+  // etcd names no instance.
   return text === undefined || openPaths.has(request.path) ? 'admitted' : gate.check(text, senderOf(header));
 }
 

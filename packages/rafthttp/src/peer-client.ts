@@ -8,8 +8,6 @@ export interface PeerVersion {
   readonly cluster: string | undefined;
   /** It is true if the member is Quorate and applies entries by the rules of the cluster version. */
   readonly isQuorate?: boolean;
-  /** It is true for a build of Quorate that treats leases and the keys of locks as etcd does. */
-  readonly isPreview?: boolean;
 }
 
 /** The result of a lease renewal or a time-to-live request that another member has processed. */

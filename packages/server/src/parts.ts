@@ -1,9 +1,5 @@
-/**
- * This module exports a member without its sockets, and the interfaces that it needs. It is for code that replaces the
- * clock, the disk and the network, like the simulator. Programs use `startMember` and `startQuorate`.
- */
+// The command and the simulator use these parts of a member. This module is not published.
 
-/** @internal */
 export type { HttpHandler } from '@quorate/gateway';
 export { type Dashboard, dashboardRedirect, isDashboardPath } from '@quorate/gateway';
 export type {
@@ -11,8 +7,6 @@ export type {
   PeerHash,
   PeerLease,
   PeerLeaseResult,
-  /** @deprecated Use `PeerLeaseResult`. */
-  PeerLeaseResult as PeerLeaseAnswer,
   PeerPromotion,
   PeerVersion,
 } from '@quorate/rafthttp';
@@ -29,6 +23,7 @@ export { MetricsRegistry } from '@quorate/telemetry';
 export { type PasswordHashing, Passwords } from './auth/passwords.ts';
 export { SimpleTokens } from './auth/simple-tokens.ts';
 export { type MemberConfig, makeConfig, parseInitialCluster } from './config/config.ts';
+export type { MemberTuning } from './config/member-tuning.ts';
 export { memoryBudgetOf } from './config/memory-budget.ts';
 export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
@@ -45,16 +40,14 @@ export {
   type MemberRecoveryOptions,
 } from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
-/** @internal */
 export { applyLogToCopy } from './start/apply-log-to-copy.ts';
-/** @internal */
 export { checkMember } from './start/check-member.ts';
 export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
-/** @internal */
 export { webSocketUpgrade } from './start/http/web-socket.ts';
-/** @internal */
 export { makeJsonHandler } from './start/json-handler.ts';
 export { openRecovery } from './start/open-recovery.ts';
 export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
+export { makeProfilePages, type ProfilePages } from './start/profile-pages.ts';
+export { srvResolver } from './start/srv-resolver.ts';
 export { etcdVersion } from './version.ts';

@@ -1,7 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { CodedError, describeValue, isRecord, type OptionRules, optionRules, readOptions } from '@quorate/base';
 import { type Client, type ConnectOptions, connect } from '@quorate/client';
-import { goBooleans, MemoryDisk, type RunningMember, startQuorate } from 'quorate';
+import { goBooleans } from '@quorate/text-formats';
+import { MemoryDisk, type RunningMember, startQuorate } from 'quorate';
 import { MemberProcess, MemberStarts } from './member-starts.ts';
 import { ClientProxy } from './network/client-proxy.ts';
 import { PeerNetwork } from './network/peer-network.ts';
@@ -94,7 +96,7 @@ export class TestMember {
   }
 
   get isLeader(): boolean {
-    return this.process?.running?.member.isLeader() === true;
+    return this.process?.running?.isLeader === true;
   }
 
   private get process(): MemberProcess | undefined {

@@ -23,11 +23,11 @@ export function kindOfEntry({ fields }: MapNode): EntryKind {
 
 /** Also returns true for an entry with a misspelled field, which must not become a tree with the key `value`. */
 export function resemblesEntry(node: SyntaxNode): boolean {
-  return node.type === 'map' && [...node.fields.keys()].some((name) => /^(?:key|value)(?:base64)?$/i.test(name));
+  return node.type === 'map' && node.fields.keys().some((name) => /^(?:key|value)(?:base64)?$/i.test(name));
 }
 
 export function hasForeignField({ fields }: MapNode): boolean {
-  return [...fields.keys()].some((name) => !fieldNames.export.includes(name));
+  return fields.keys().some((name) => !fieldNames.export.includes(name));
 }
 
 export function checkFields({ fields }: MapNode, names: readonly string[]): void {

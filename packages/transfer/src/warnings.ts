@@ -33,8 +33,7 @@ export class Warnings {
 
   add(cause: Cause, key?: Uint8Array | string): void {
     if (cause === 'empty' && this.causes.has('emptyFile')) return;
-    const keys = this.causes.get(cause) ?? { count: 0, names: [] };
-    this.causes.set(cause, keys);
+    const keys = this.causes.getOrInsertComputed(cause, () => ({ count: 0, names: [] }));
     if (key !== undefined && ++keys.count <= namesMax)
       keys.names.push(quoted(typeof key === 'string' ? key : utf8FromBytes(key)));
   }

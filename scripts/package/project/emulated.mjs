@@ -2,10 +2,6 @@
 import assert from 'node:assert/strict';
 import { startQuorate } from 'quorate';
 
-// The Node.js for s390x lacks this function.
-Map.groupBy ??= (items, keyOf) =>
-  [...items].reduce((groups, item) => groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]), new Map());
-
 const [dataDir, runs] = process.argv.slice(2);
 const textOf = (run) => `${run} `.repeat(20_000);
 const repairs = [];

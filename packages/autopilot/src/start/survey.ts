@@ -9,7 +9,7 @@ export interface MemberPeer {
   readonly url: string;
   readonly clusterId: bigint;
   readonly members: readonly MemberInfo[];
-  /** It is undefined for etcd and preview builds. */
+  /** It is undefined for etcd. */
   readonly instance?: Instance | undefined;
   /** It is undefined for a member without an autopilot. */
   readonly status: MemberStatus | undefined;

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { generateKey } from '@quorate/backup/parts';
-import { encodingOf } from '@quorate/base';
+import { textFromFile } from '@quorate/base';
 import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { withExitCodes } from '../utl/failures.ts';
@@ -12,7 +12,7 @@ export async function readKeyFile(path: string): Promise<string[]> {
   if (/AGE-SECRET-KEY/i.test(path)) throw badArguments('give the name of a file with the key, not the key itself');
   if (path === '') throw badArguments('the name of the file with the keys is empty');
   const bytes = await readFile(path);
-  const lines = new TextDecoder(encodingOf(bytes)).decode(bytes).split(/[\r\n]+/);
+  const lines = textFromFile(bytes).split(/[\r\n]+/);
   const keys = lines.map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#'));
   if (keys.length === 0) throw badArguments(`${path} has no key`);
   return keys;

@@ -17,7 +17,6 @@ test('a person is told which members are missing for a quorum, and a script gets
   const members = await Promise.all(
     peerUrls.map((url, i) =>
       startInMemory(t, {
-        sharesProcess: true,
         peerUrls: [url],
         flags: { name: `m${i + 1}`, 'initial-cluster': cluster, 'heartbeat-interval': 10, 'election-timeout': 100 },
       }),

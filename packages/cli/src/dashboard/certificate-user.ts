@@ -31,8 +31,7 @@ export class CertificateUser {
   }
 
   serve(endpoint: URL, request: IncomingMessage, response: ServerResponse): void {
-    const handler = this.handlers.get(endpoint) ?? this.openHandler(endpoint);
-    this.handlers.set(endpoint, handler);
+    const handler = this.handlers.getOrInsertComputed(endpoint, () => this.openHandler(endpoint));
     response.setHeader(certificateUserHeader, encodeURIComponent(this.name));
     handler(request, response);
   }

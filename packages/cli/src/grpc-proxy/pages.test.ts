@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { makeProfilePages } from 'quorate';
+import { makeProfilePages } from 'quorate/parts';
 import { listenOnLoopback, statusOf } from '../testing/servers.ts';
 import { makePages } from './pages.ts';
 import { readProxyFlags } from './proxy-flags.ts';

@@ -3,7 +3,7 @@ import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { sharedResolver } from '@quorate/base/node';
 import type { PageRules } from '@quorate/transport';
 import { createHttpServer, refusingPages } from '@quorate/transport/node';
-import type { ProfilePages } from 'quorate';
+import type { ProfilePages } from 'quorate/parts';
 
 export interface PagesDeps {
   /** Returns the `host:port` of each server. */

@@ -22,7 +22,7 @@ import {
 } from '@quorate/tls/node';
 import { type ConnectionObserver, createGrpcServer, type GrpcServer } from '@quorate/transport';
 import { bindServer, createGrpcClient, gunzip, gzip, type Listener, listen } from '@quorate/transport/node';
-import { makeProfilePages, type ProfilePages } from 'quorate';
+import { makeProfilePages, type ProfilePages } from 'quorate/parts';
 import { findEndpoints, syncEndpoints } from './endpoints.ts';
 import { makePages } from './pages.ts';
 import type { ProxyConfig } from './proxy-flags.ts';

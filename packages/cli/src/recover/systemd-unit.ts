@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { attempt, encodingOf } from '@quorate/base';
+import { attempt, textFromFile } from '@quorate/base';
 import { badArguments } from '../command-line/arguments.ts';
 
 /** What a service of systemd starts a member with. */
@@ -25,7 +25,7 @@ export function findUnit(name: string): string | undefined {
 
 function readText(path: string): string {
   const bytes = readFileSync(path);
-  return new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
+  return textFromFile(bytes).replace(/\r\n?/g, '\n');
 }
 
 const comments = /^[ \t]*[#;].*\n?/gm;

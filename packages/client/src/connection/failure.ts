@@ -1,7 +1,7 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
 import type { Unprocessed } from '@quorate/transport';
 import { EtcdError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
-import { isUnprocessedInPreviewBuild, isUnsentByGrpcGo } from './proxy-failures.ts';
+import { isUnsentByGrpcGo } from './proxy-failures.ts';
 
 /**
  * What the status of a failed call tells about the request:
@@ -46,8 +46,7 @@ export function isOutage(error: unknown): boolean {
 /** @param unprocessed comes from the gRPC client with the status of a unary call */
 export function failureOf(code: number, message: string, unprocessed?: Unprocessed): Failure {
   if (unprocessed !== undefined) return 'notProcessed';
-  if (code === GrpcStatus.Unavailable && (isUnsentByGrpcGo(message) || isUnprocessedInPreviewBuild(message)))
-    return 'notProcessed';
+  if (code === GrpcStatus.Unavailable && isUnsentByGrpcGo(message)) return 'notProcessed';
   const symbol = errorSymbolOf(message);
   if (notProcessed.has(symbol)) return 'notProcessed';
   if (rejectedToken.has(symbol)) return 'token';

@@ -35,7 +35,7 @@ export function merge(root: Origin, result: unknown): { form: unknown; omitted: 
   function formOfObject(value: Fields, old: Origin | undefined, path: Path): Fields {
     const [names, parts] = [namesOf(value), old?.parts ?? new Map<string, Origin>()];
     const form: Fields = Object.create(null);
-    const keepsOrder = [...parts.keys()].every((name, i) => name === names[i]);
+    const keepsOrder = parts.keys().every((name, i) => name === names[i]);
     for (const name of new Set([...(keepsOrder ? [] : names), ...namesOf(old?.stored), ...names])) {
       const [field, part] = [fieldOf(value, name), parts.get(name)];
       if (field === undefined) form[name] = part === undefined ? fieldOf(old?.stored, name) : undefined;

@@ -131,8 +131,7 @@ export class SharedQueues {
     wait: (queue: SharedQueue) => Promise<void>,
   ): Promise<void> {
     const id = JSON.stringify([latin1FromBytes(reader.namespace.prefix), name]);
-    const queue = this.queues.get(id) ?? new SharedQueue(parts, reader, name);
-    this.queues.set(id, queue);
+    const queue = this.queues.getOrInsertComputed(id, () => new SharedQueue(parts, reader, name));
     queue.calls++;
     try {
       await wait(queue);

@@ -84,8 +84,7 @@ export class FakeCluster {
   private open(endpoint: string, observer: ConnectionObserver): Channel {
     const { clock, requests } = this;
     const server = this.server(endpoint);
-    const observers = this.observers.get(endpoint) ?? new Set();
-    this.observers.set(endpoint, observers);
+    const observers = this.observers.getOrInsertComputed(endpoint, () => new Set());
     const pending = new Set<UnaryCallback>();
     let lastReadMs = 0;
     let isClosed = false;

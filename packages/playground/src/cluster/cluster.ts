@@ -198,7 +198,7 @@ export class Cluster {
   }
 
   private partition(cutOff: readonly number[]): void {
-    const isWhole = cutOff.length === 0 || [...this.nodes.keys()].every((id) => cutOff.includes(id));
+    const isWhole = cutOff.length === 0 || this.nodes.keys().every((id) => cutOff.includes(id));
     this.flights.cutOff = isWhole ? [] : cutOff;
     const text = isWhole ? 'All nodes reach each other.' : `A partition separates ${namesOf(cutOff)} from the others.`;
     this.record(0, { text });
@@ -219,7 +219,7 @@ export class Cluster {
       createConfChangeV2({ changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: BigInt(this.lastId + 1) }] }),
     );
     if (!raft.inspect().unstableEntries.some((entry) => entry.index > lastIndex && RawNode.isConfChange(entry))) return;
-    const spare = [...this.nodes.values()].find(({ id }) => this.removed.includes(id));
+    const spare = this.nodes.values().find(({ id }) => this.removed.includes(id));
     if (spare !== undefined && this.nodes.size === nodesMax) {
       this.nodes.delete(spare.id);
       this.flights.cutOff = this.flights.cutOff.filter((id) => id !== spare.id);

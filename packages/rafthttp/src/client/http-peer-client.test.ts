@@ -55,14 +55,6 @@ describe('the client of other members', () => {
     }
   });
 
-  test('tells a preview build from a release and from etcd', async () => {
-    const preview = { 'x-server-implementation': 'quorate' };
-    for (const headers of [{}, preview, { ...preview, 'x-quorate-protocol': '1' }]) {
-      respondWith(200, '{"etcdserver":"3.7.4","etcdcluster":"3.7.0"}', headers);
-      assert.equal((await outcome(client.version(url, 1000))).isPreview === true, headers === preview);
-    }
-  });
-
   test('rejects if a member is unreachable or does not respond in time', async () => {
     network.down.add(url);
     await assert.rejects(outcome(client.version(url, 1000)), { code: 'peer/unreachable' });

@@ -56,11 +56,9 @@ class HttpPeerClient implements PeerClient {
   async version(url: string, timeoutMs: number): Promise<PeerVersion> {
     const reply = checkStatus(await this.request(get(url, '/version'), timeoutMs));
     const isQuorate = reply.header(PeerHeader.implementation) === implementationName;
-    const isPreviewBuild = isQuorate && reply.header(PeerHeader.protocol) === undefined;
     return {
       ...parseVersionJson(reply.body),
       ...(isQuorate && { isQuorate }),
-      ...(isPreviewBuild && { isPreview: true }),
     };
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { raftpb } from '@quorate/api';
-import { hexFromBytes, SeededRandom } from '@quorate/base';
+import { SeededRandom } from '@quorate/base';
 import { createConfState, createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
 import { randomRaftMessage } from '../testing/random-raft-message.ts';
 import { decodeMessage, encodeMessage, messageLength } from './message-codec.ts';
@@ -43,7 +43,7 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
   });
 
   test('the encoder writes every scalar, but no snapshot, vote or responses', () => {
-    assert.equal(hexFromBytes(encodeMessage(vote)), `080510${varint(to)}18${varint(from)}200228013002400050005800`);
+    assert.equal(encodeMessage(vote).toHex(), `080510${varint(to)}18${varint(from)}200228013002400050005800`);
   });
 
   test('isLinkHeartbeat recognizes the heartbeats of 3.4, 3.6, 3.7 and our own', () => {
@@ -55,7 +55,7 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
       assert.ok(isLinkHeartbeat(decodeMessage(bytes(hex))), hex);
     }
     assert.equal(
-      hexFromBytes(messageStreamEncoder.encodeHeartbeat()),
+      messageStreamEncoder.encodeHeartbeat().toHex(),
       '0000000000000012080810001800200028003000400050005800',
     );
     assert.ok(!isLinkHeartbeat(createMessage({ type: MessageType.MsgHeartbeat, from })));
@@ -70,7 +70,7 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
     });
     const tail = '4000 5000 5800';
     const ours = `0802 1000 18${varint(from)} 2000 2800 3000 3a0b 080010001800 2203070809 3a06 080010021805 3a0b 080110021806 2203070809 ${tail}`;
-    assert.equal(hexFromBytes(encodeMessage(message)), ours.replaceAll(' ', ''));
+    assert.equal(encodeMessage(message).toHex(), ours.replaceAll(' ', ''));
     assert.deepEqual(decodeMessage(bytes(ours)), message);
     const short = `0802 18${varint(from)} 3a05 2203070809 3a04 10021805 3a0b 0801 1002 1806 2203070809`;
     assert.deepEqual(decodeMessage(bytes(short)), message);
@@ -82,7 +82,7 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
     const message = createMessage({ type: MessageType.MsgSnap, to: 1n, from: 2n, term: 4, snapshot });
     const before = '0807 1001 1802 2004 2800 3000 4000';
     const ours = `${before} 4a15 0a027b7d 120f 0a08 080108021003 2800 10ac02 1804 5000 5800`;
-    assert.equal(hexFromBytes(encodeMessage(message)), ours.replaceAll(' ', ''));
+    assert.equal(encodeMessage(message).toHex(), ours.replaceAll(' ', ''));
     assert.deepEqual(decodeMessage(bytes(ours)), message);
     assert.deepEqual(decodeMessage(bytes(`${before} 4a13 0a027b7d 120d 0a06 0a020102 1003 10ac02 1804`)), message);
   });

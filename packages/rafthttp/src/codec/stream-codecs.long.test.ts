@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { concatBytes, equalBytes, hexFromBytes, nextBelow, SeededRandom, utf8ToBytes } from '@quorate/base';
+import { concatBytes, equalBytes, nextBelow, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
 import { randomAppends, randomRaftMessage } from '../testing/random-raft-message.ts';
 import { MessageStreamDecoder, messageBytesMax, messageStreamEncoder } from './message-stream-codec.ts';
@@ -44,10 +44,10 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
     const encoder = new MsgAppEncoder();
     const first = concatBytes(encoder.encode(app(4, 2, [createEntry(2, 5, 0, new Uint8Array(0))])));
     assert.equal(first[0], 2);
-    const record = `01 0000000000000001 0000000000000021 080010021806 2219 ${hexFromBytes(data)} 0000000000000005`;
-    assert.equal(hexFromBytes(concatBytes(encoder.encode(app(5, 5, [entry])))), record.replaceAll(' ', ''));
-    assert.equal(hexFromBytes(concatBytes(encoder.encode(app(6, 6)))), '0100000000000000000000000000000006');
-    assert.equal(hexFromBytes(encoder.encodeHeartbeat()), '00');
+    const record = `01 0000000000000001 0000000000000021 080010021806 2219 ${data.toHex()} 0000000000000005`;
+    assert.equal(concatBytes(encoder.encode(app(5, 5, [entry]))).toHex(), record.replaceAll(' ', ''));
+    assert.equal(concatBytes(encoder.encode(app(6, 6))).toHex(), '0100000000000000000000000000000006');
+    assert.equal(encoder.encodeHeartbeat().toHex(), '00');
     assert.equal(encoder.encode(app(5, 6))[0]?.[0], 2, 'a message with an earlier index is complete');
     assert.equal(encoder.encode(app(5, 6, [], 3))[0]?.[0], 2, 'a message with another term is complete');
     assert.equal(encoder.encode(app(5, 7, [], 3))[0]?.[0], 1);
@@ -58,7 +58,7 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
     const decoder = new MsgAppDecoder(1n, 2n);
     const whole = concatBytes([
       ...encoder.encode(app(5, 5)),
-      bytes(`00 01 0000000000000001 0000000000000021 080010021806 2219 ${hexFromBytes(data)} 0000000000000005`),
+      bytes(`00 01 0000000000000001 0000000000000021 080010021806 2219 ${data.toHex()} 0000000000000005`),
       bytes('01 0000000000000000 0000000000000006'),
     ]);
     assert.deepEqual(decodeAll(decoder, [whole]), [app(5, 5), app(5, 5, [entry]), app(6, 6)]);

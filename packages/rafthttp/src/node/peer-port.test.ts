@@ -355,7 +355,7 @@ describe('the other requests between members', () => {
 
   test('GET /version returns the versions, decided or not', async () => {
     const path = '/version';
-    const headers = { ...json, 'x-server-implementation': 'quorate', 'x-quorate-protocol': '1' };
+    const headers = { ...json, 'x-server-implementation': 'quorate' };
     await expectResponse({ path }, 200, headers, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
     source.version = undefined;
     await expectResponse(
@@ -453,8 +453,7 @@ describe('the other requests between members', () => {
       ]),
     );
     const request = post(encodeRenewRequests([1n, 2n, 3n, 4n]));
-    for (const path of [request.path, '/quorate/leases'])
-      await expectResponse({ ...request, path }, 200, protobuf, Buffer.from(expected).toString('latin1'));
+    await expectResponse(request, 200, protobuf, Buffer.from(expected).toString('latin1'));
     await expectResponse(post('\x05'), 400, plain, 'error unmarshalling request\n');
   });
 

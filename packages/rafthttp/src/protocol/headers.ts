@@ -13,7 +13,6 @@ export const PeerHeader = {
   peerUrls: 'X-Peerurls',
   /** Only Quorate has these headers. */
   implementation: 'x-server-implementation',
-  protocol: 'x-quorate-protocol',
   instance: 'x-replica-instance',
   checkedUrls: 'x-quorate-checked-urls',
   uncheckedUrls: 'x-quorate-unchecked-urls',
@@ -21,9 +20,6 @@ export const PeerHeader = {
 
 /** With this value of its header, a member says that it applies entries by the rules of the cluster version. */
 export const implementationName = 'quorate';
-
-/** The level of the rules that Quorate members rely on among themselves (docs/spec/peer-protocol.md). */
-export const protocolLevel = 1;
 
 /**
  * The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet.

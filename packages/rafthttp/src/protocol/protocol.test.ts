@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { hexFromBytes, nextBelow, nextUint64, SeededRandom, utf8ToBytes } from '@quorate/base';
+import { nextBelow, nextUint64, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { formatTime, parseTime } from '@quorate/text-formats';
 import {
   hashJson,
@@ -86,8 +86,8 @@ describe('JSON documents', () => {
 
 describe('messages about leases', () => {
   test('have the encoding of etcd', () => {
-    assert.equal(hexFromBytes(encodeRenewRequest(4660n)), '08b424');
-    assert.equal(hexFromBytes(encodeTimeToLiveRequest(4660n, false)), '0a0308b424');
+    assert.equal(encodeRenewRequest(4660n).toHex(), '08b424');
+    assert.equal(encodeTimeToLiveRequest(4660n, false).toHex(), '0a0308b424');
   });
 
   test('survive encoding and decoding, and a response about another lease is rejected', () => {
@@ -98,7 +98,7 @@ describe('messages about leases', () => {
       wantsKeys: true,
     });
     const lease = { ttlSeconds: 3, grantedTtlSeconds: 60, keys: ['k\xff'] };
-    assert.equal(hexFromBytes(encodeTimeToLiveResponse(5n, lease)), '0a0c0a001005180320'.concat('3c2a026bff'));
+    assert.equal(encodeTimeToLiveResponse(5n, lease).toHex(), '0a0c0a001005180320'.concat('3c2a026bff'));
     assert.deepEqual(decodeTimeToLiveResponse(encodeTimeToLiveResponse(5n, lease), 5n), lease);
     assert.throws(() => decodeTimeToLiveResponse(new Uint8Array(0), 5n), { code: 'peer/bad-answer' });
   });

@@ -3,7 +3,7 @@ import { CodedError, hasCode, messageOf, nextTurn } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
-import { clusterHeader, idText, implementationName, PeerHeader, protocolLevel } from '../protocol/headers.ts';
+import { clusterHeader, idText, implementationName, PeerHeader } from '../protocol/headers.ts';
 import {
   decodeRenewRequest,
   decodeRenewRequests,
@@ -50,7 +50,7 @@ export class MemberRoutes {
     if (request.method !== 'GET') return methodNotAllowed('GET');
     const { serverVersion } = this.context.local;
     const body = versionJson(serverVersion, this.source.clusterVersion(), this.source.storageVersion());
-    return jsonResponse(body, { ...implementationHeader, [PeerHeader.protocol]: String(protocolLevel) });
+    return jsonResponse(body, implementationHeader);
   }
 
   /** POST /members/promote/ID, the id in decimal */

@@ -19,9 +19,6 @@ import { serveJson } from './json-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { RaftRoutes } from './raft-routes.ts';
 
-/** Preview builds send their batches of renewals to this path. */
-const previewBuildRenewalsPath = '/quorate/leases';
-
 type Route = (request: IncomingPeerRequest) => HandlerResponse | Promise<HandlerResponse>;
 /** A path with a slash at its end stands for all paths below it. */
 type Routes = readonly (readonly [path: string, route: Route])[];
@@ -48,7 +45,6 @@ const memberPaths = ({ clock }: PeerContext, source: MemberPeerSource, member: M
   ['/version', (request) => member.version(request)],
   ['/leases', (request) => member.renewLease(request)],
   [renewalsPath, (request) => member.renewLeases(request)],
-  [previewBuildRenewalsPath, (request) => member.renewLeases(request)],
   [autopilotPath, (request) => serveJson(clock, request, source.autopilot)],
   [instancePath, (request) => serveJson(clock, request, source.instance?.handle.bind(source.instance))],
   [leaseTimesPath, (request) => serveJson(clock, request, source.leaseTimes)],

@@ -2,7 +2,6 @@ import { etcdserverpb } from '@quorate/api';
 import {
   copyBytes,
   emptyBytes,
-  hexFromBytes,
   latin1FromBytes,
   latin1ToBytes,
   nextTurn,
@@ -108,7 +107,7 @@ export const reportLine = (fields: object): Uint8Array => utf8ToBytes(`${JSON.st
 
 function keyLine(key: Uint8Array, doubt: KeyDoubt, revision: number | undefined): Uint8Array {
   const text = utf8FromBytes(key);
-  const name = text.includes('\ufffd') ? { keyHex: hexFromBytes(key) } : { key: text };
+  const name = text.includes('\ufffd') ? { keyHex: key.toHex() } : { key: text };
   return reportLine({ kind: 'key', ...name, doubt, revision });
 }
 

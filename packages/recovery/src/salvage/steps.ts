@@ -179,8 +179,7 @@ export class Steps {
   }
 
   keyOf(name: string): LoggedKey {
-    const key = this.keys.get(name) ?? { name, writes: [], records: [] };
-    this.keys.set(name, key);
+    const key = this.keys.getOrInsertComputed(name, () => ({ name, writes: [], records: [] }));
     return key;
   }
 

@@ -71,11 +71,11 @@ export class WorkingVoters {
   admits(message: Message): boolean {
     const { type, from } = message;
     if (!namesSender(message)) return true;
-    let peer = this.peers.get(from);
-    if (peer === undefined) {
-      peer = { heardMs: Number.NEGATIVE_INFINITY, fitness: Fitness.fit, probedMs: 0 };
-      this.peers.set(from, peer);
-    }
+    const peer = this.peers.getOrInsertComputed(from, () => ({
+      heardMs: Number.NEGATIVE_INFINITY,
+      fitness: Fitness.fit,
+      probedMs: 0,
+    }));
     const isProbe = isTermProbe(message);
     peer.probedMs = isProbe ? this.nowMs : Number.NEGATIVE_INFINITY;
     if (!isProbe) peer.heardMs = this.nowMs;

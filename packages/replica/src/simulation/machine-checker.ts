@@ -138,8 +138,7 @@ export class MachineChecker {
   }
 
   private compare(position: number, seen: Observation): void {
-    const first = this.first.get(position) ?? seen;
-    this.first.set(position, first);
+    const first = this.first.getOrInsertComputed(position, () => seen);
     // A node can differ from itself after a restart.
     const nodes = [...new Set([first.node, seen.node])];
     const cause = first.isRestored || seen.isRestored ? `snapshot may omit a part of the state, or ${impure}` : impure;

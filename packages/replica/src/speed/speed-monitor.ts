@@ -132,8 +132,12 @@ export class SpeedMonitor {
 
   private async ask(id: bigint, urls: readonly string[]): Promise<void> {
     const { clock, peerClient } = this.deps;
-    const peer = this.peers.get(id) ?? { isAsking: false, failures: 0, roundTripsMs: [], report: undefined };
-    this.peers.set(id, peer);
+    const peer = this.peers.getOrInsertComputed(id, () => ({
+      isAsking: false,
+      failures: 0,
+      roundTripsMs: [],
+      report: undefined,
+    }));
     if (peer.isAsking) return;
     peer.isAsking = true;
     const sinceMs = clock.nowMs();
@@ -178,7 +182,7 @@ export class SpeedMonitor {
   private logUnmeasured(id: bigint): void {
     if (this.unmeasured.has(id)) return;
     this.unmeasured.add(id);
-    this.deps.logger.info('a member runs etcd or an earlier release, and does not report its speed', {
+    this.deps.logger.info('a member runs etcd, and does not report its speed', {
       member: this.deps.nameOf(id),
       'left-out':
         'The autopilot transfers no leadership to that member, and that member transfers none. It waits for the election timeout when its leader dies. All members do so when it dies as the leader. A transfer from or to that member restarts the TTLs of all leases.',

@@ -6,6 +6,7 @@ import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './aut
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
 import { readFeatureGates } from './feature-gates.ts';
+import type { MemberTuning } from './member-tuning.ts';
 import { memoryLimitBytesMin } from './memory-budget.ts';
 import { type RawSettings, UsageError } from './parse.ts';
 import { readClientTls, readPeerTls } from './read-tls.ts';
@@ -162,10 +163,10 @@ export interface MemberConfig extends HttpSettings {
   /** A new cluster enables authentication before it serves a client. The name of the file may be empty. */
   readonly initialAuth?: { readonly passwordFile: string } | undefined;
   readonly unsafeNoFsync: boolean;
+  /** @internal */
+  readonly tuning?: MemberTuning;
   /** Keeps all data in memory, for tests and for embedded members. */
   readonly inMemory: boolean;
-  /** @deprecated It has no effect. */
-  readonly sharesProcess?: boolean;
 }
 
 /** Throws the error of a contradictory configuration. Like etcd, the program logs it as `failed to verify flags`. */
@@ -273,7 +274,6 @@ function readSelfSignedValidity(read: SettingReader, settings: RawSettings): num
 /** An embedding program passes these settings as values instead of flags. */
 export interface ConfigExtra {
   readonly inMemory?: boolean;
-  readonly sharesProcess?: boolean;
   readonly withoutPeers?: boolean;
   /** The member compacts before it reaches its quota, even without the autopilot, unless a retention is set. */
   readonly compactsAtQuota?: boolean;
@@ -393,7 +393,6 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     initialAuth: readInitialAuth(read),
     unsafeNoFsync: read.bool('unsafe-no-fsync'),
     inMemory: extra.inMemory ?? false,
-    sharesProcess: extra.sharesProcess ?? false,
   };
   verify(config, read, settings);
   const flagProblem = unsupportedFlagProblem(settings);

@@ -42,8 +42,6 @@ export type ReportFormat = 'usage' | 'help' | 'verify' | 'fatal' | 'plain';
 /** The data of a `UsageError`. */
 export interface UsageErrorData {
   readonly exitCode: number;
-  /** @deprecated Use `format` of the error. */
-  readonly telling: ReportFormat;
   /** Fields of the log entry. `hint` suggests a correct setting. The hint is also printed with the usage text. */
   readonly fields?: Readonly<Record<string, unknown>>;
 }
@@ -70,7 +68,7 @@ export class UsageError extends CodedError<'config/usage', UsageErrorData> {
     fields: Readonly<Record<string, unknown>> = {},
     explanation: Explanation = {},
   ) {
-    super('config/usage', message, { data: { exitCode, telling: format, fields }, reason: explanation.reason });
+    super('config/usage', message, { data: { exitCode, fields }, reason: explanation.reason });
     this.format = format;
     this.explanation = explanation;
   }

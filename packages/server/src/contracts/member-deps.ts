@@ -3,13 +3,10 @@ import type { JoinToken } from '@quorate/autopilot';
 import type { Clock, Disk, Logger, Random, Refusals, SliceScheduler } from '@quorate/base';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
 import type { GuardedDisk } from '@quorate/replica/core';
-import type { WatchHubOptions } from '@quorate/state-machine';
-import type { WalOptions } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { RequestSpans } from '../calls/request-spans.ts';
-import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { HostResolver } from '../config/url-match.ts';
 import type { AppliedObserver } from '../replica/observed-state-machine.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
@@ -62,28 +59,6 @@ export interface MemberDeps {
   readonly checkWanted?: () => void;
   /** Returns the certificates in the member's TLS files, for the report of its load. */
   readonly certificates?: (() => readonly MemberCertificate[] | undefined) | undefined;
-  /** Changes the size and the preallocation of WAL segments. */
-  readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
-  /**
-   * Compacts the log in memory after this number of applied entries. Simulations set this value, because they apply
-   * fewer entries.
-   */
-  readonly compactEveryEntries?: number;
-  /**
-   * The member shrinks the database only if that frees at least this number of bytes. Simulations set this value,
-   * because their files are small.
-   */
-  readonly shrinkSlackBytes?: number;
-  /** The age of the older checkpoint. Simulations set this value, because they are short. */
-  readonly checkpointAgeMs?: number | undefined;
-  /** The time between two searches for old files. Simulations set this value, because they are short. */
-  readonly purgeEveryMs?: number | undefined;
-  /** Changes the sizes of the caches. Simulations set them, because their databases are small. */
-  readonly caches?: Pick<MemoryBudget, 'pageCacheBytes' | 'recordCacheSlots'> | undefined;
-  /** The least size of the window of proposals. Simulations set this value, because their writes are small. */
-  readonly windowBytesMin?: number | undefined;
-  /** Changes the limits of watches. Simulations set them, because their revisions and responses are small. */
-  readonly watchLimits?: WatchHubOptions | undefined;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */
   readonly onApplied?: AppliedObserver;
 }

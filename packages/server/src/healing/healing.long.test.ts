@@ -30,10 +30,10 @@ class Machine {
     const logger: Logger = { ...silentLogger, warn: log, info: log };
     const walShape = { segmentBytes: 32_768, preallocation: 'sparse' } as const;
     const onFatal = (error: unknown) => this.failure.reject(error);
-    const config = makeConfig(parseArguments([...ownFlags, ...flags]), { sharesProcess: true });
+    const config = makeConfig(parseArguments([...ownFlags, ...flags]));
     const member = await Member.open(
-      { ...memberDeps(this.disk, this.random), walShape, logger, onFatal, checkpointAgeMs: 0 },
-      config,
+      { ...memberDeps(this.disk, this.random), logger, onFatal },
+      { ...config, tuning: { walShape, checkpointAgeMs: 0 } },
     );
     await member.start();
     return member;

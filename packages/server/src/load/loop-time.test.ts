@@ -25,7 +25,7 @@ class CountingClock extends NodeClock {
 
 test('the slices of a long range, a long transaction and a long delete count for their requests', async (t) => {
   const clock = new CountingClock();
-  const config = makeConfig(parseArguments([]), { sharesProcess: true });
+  const config = makeConfig(parseArguments([]));
   const member = await Member.open({ ...memberDeps(new MemoryDisk()), clock }, config);
   const server = createGrpcServer({ clock, logger: silentLogger }, { meter: member.meterFactory.bind(member) });
   t.after(() => {

@@ -89,8 +89,7 @@ export class PrefixTable {
     for (const prefix of this.all) {
       if (prefix.isEmpty) continue;
       for (let above = prefix; above.parent !== undefined; above = above.parent) {
-        const sum = sums.get(above) ?? new Tally();
-        sums.set(above, sum);
+        const sum = sums.getOrInsertComputed(above, () => new Tally());
         sum.add(prefix.requests, prefix.errors, prefix.loopMs, prefix.readBytes, prefix.writtenBytes);
       }
     }

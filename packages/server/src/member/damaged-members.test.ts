@@ -12,8 +12,8 @@ const readAt = (node: TimedMember) => node.statusOf(Range, { key, serializable: 
 
 /** Starts members that have the value only in their files. */
 async function startWithValue(t: TestContext, size: number, flags: readonly string[] = []) {
-  const deps = { caches: { pageCacheBytes: 4096, recordCacheSlots: 1 } };
-  const started = await startTimed(t, { size, flags, deps });
+  const tuning = { caches: { pageCacheBytes: 4096, recordCacheSlots: 1 } };
+  const started = await startTimed(t, { size, flags, tuning });
   await started.leader.put('a', value);
   await started.leader.put('b');
   for (const node of started.cluster.nodes) await node.call(services.Maintenance.methods.Defragment, {});

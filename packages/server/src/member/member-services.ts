@@ -18,7 +18,7 @@ import type { MemberParts } from './build/build-parts.ts';
 /** Registers all services of a member on a gRPC server. */
 export function registerServices(server: GrpcServer, member: MemberContext, parts: MemberParts): void {
   const { context, quota, expiry, changes, releases } = parts;
-  const { config, state, replica, cluster, serving, logger } = context;
+  const { config, state, replica, cluster, serving, logger, lessor, random, auth, tokens, passwords } = context;
   registerKeyValue(server, member, {
     // A snapshot from the leader replaces the store.
     get store() {
@@ -31,10 +31,19 @@ export function registerServices(server: GrpcServer, member: MemberContext, part
     txnOpsMax: config.txnOpsMax,
   });
   registerWatch(server, member, parts.hub);
-  registerLease(server, member, { ...context, expiry, leaderLeases: parts.leases });
+  registerLease(server, member, { lessor, random, expiry, leaderLeases: parts.leases });
   registerCluster(server, member, { reads: replica, changes, members: () => cluster.members });
   const passwordForm = () => passwordFormOf(cluster.version, cluster.members.length === 1);
-  registerAuth(server, member, { ...context, releases, passwordForm });
+  registerAuth(server, member, {
+    auth,
+    tokens,
+    passwords,
+    reads: replica,
+    proposals: replica,
+    releases,
+    logger,
+    passwordForm,
+  });
   registerConcurrency(server, member, parts.remover);
   registerLoad(server, member, parts.load);
   registerHealth(server, member, serving);

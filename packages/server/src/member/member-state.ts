@@ -58,7 +58,7 @@ export class MemberState {
     this.config = config;
     this.files = { snapshots, directory, wal };
     backend.followLog(() => wal.whenDurable());
-    protectDatabase(deps, config, backend);
+    protectDatabase(config, backend);
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
@@ -104,7 +104,7 @@ export class MemberState {
     const finishStore = await loadStoreOver(deps, config, backend, this.lessor);
     return () => {
       this.release(this.current);
-      protectDatabase(deps, config, backend);
+      protectDatabase(config, backend);
       // The leases must come first, because the keys attach to them.
       this.lessor.restore(backend);
       this.current = { backend, store: finishStore() };
@@ -169,7 +169,7 @@ async function loadStoreOver(
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
   const { recordCacheSlots, responseBytes, pendingBytes } = {
     ...memoryBudgetOf(config),
-    ...deps.caches,
+    ...config.tuning?.caches,
   };
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },

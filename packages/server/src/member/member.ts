@@ -54,8 +54,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly access: Access & { readonly propose: ReturnType<typeof proposeThrough> };
   readonly writes: WritePipeline;
   readonly compatibility: CompatibilityCheck;
-  /** @deprecated Use `compatibility`. */
-  readonly gate: CompatibilityCheck;
   readonly memory: MemoryBudget;
   readonly spans: RequestSpans | undefined;
   readonly cluster: Cluster;
@@ -114,7 +112,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     const { machine, replica, writes } = this.parts;
     this.streams = this.parts.streams;
     this.writes = writes;
-    this.compatibility = this.gate = this.parts.compatibility;
+    this.compatibility = this.parts.compatibility;
     this.access = Object.assign(this.parts.access, { propose: proposeThrough(writes) });
     this.slow = this.parts.slow;
     this.peerRequestHandler = this.parts.peerRequestHandler;

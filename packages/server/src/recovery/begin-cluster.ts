@@ -10,7 +10,7 @@ import { describeNewCluster } from '../membership/bootstrap/first-start.ts';
  * the cluster new ids, so that not even etcd takes it for the former one.
  */
 export async function beginCluster(
-  deps: NewMemberDeps & Pick<MemberDeps, 'sha1' | 'resolver' | 'walShape'>,
+  deps: NewMemberDeps & Pick<MemberDeps, 'sha1' | 'resolver'>,
   config: MemberConfig,
   layout: DataDirectoryLayout,
   revisionBump: number,
@@ -19,5 +19,5 @@ export async function beginCluster(
   const initialClusterToken = nextUint64(deps.random).toString(16);
   const member = await describeNewCluster(deps, { ...config, initialCluster, initialClusterToken });
   await writeMembership(deps, layout, member, revisionBump);
-  await startLog(deps, layout, member, deps.walShape?.segmentBytes);
+  await startLog(deps, layout, member, config.tuning?.walShape?.segmentBytes);
 }

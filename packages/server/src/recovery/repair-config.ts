@@ -8,7 +8,7 @@ import { openAuth, openLessor } from '../membership/bootstrap/open-stores.ts';
 export const repairConfigOf = (config: MemberConfig): RepairConfig => ({
   learnersMax: config.learnersMax,
   openDatabase: (deps, path, file) => openDatabase(deps, config, path, file),
-  protectDatabase: (backend) => protectDatabase({}, config, backend),
+  protectDatabase: (backend) => protectDatabase(config, backend),
   openLessor: (deps, cluster, backend) => openLessor(deps, config, cluster, backend),
   openAuth,
 });

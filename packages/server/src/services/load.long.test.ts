@@ -6,6 +6,7 @@ import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer } from '@quorate/transport';
 import { exactPerMethod } from '../load/sampler.ts';
 import { runningScansMax, SizeScans, shownKeyBytesMax } from '../load/size-scans.ts';
+import { insideOf } from '../start/member-inside.ts';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { activeCallsMax, registerLoad } from './load.ts';
 
@@ -107,7 +108,7 @@ test('a member with --count-load=false reports its state without requests', asyn
 });
 
 test('two scans run at a time, further calls wait up to a limit, and a scan ends when it is not wanted', async (t) => {
-  const { member } = (await startWithClient(t)).member;
+  const member = insideOf((await startWithClient(t)).member);
   const clock = new ManualClock();
   const state = { store: member.store, reads: 0, isStopping: false };
   const store = () => {

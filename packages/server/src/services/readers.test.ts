@@ -254,10 +254,8 @@ async function runSeed(t: TestContext, seed: number): Promise<void> {
   const deps = memberDeps(new MemoryDisk());
   const flags = ['--compaction-sleep-interval=1ms'];
   // With a small cache, the responses read most values from the file.
-  const member = await Member.open(
-    { ...deps, caches: { pageCacheBytes: 65_536, recordCacheSlots: 16 } },
-    makeConfig(parseArguments(flags)),
-  );
+  const tuning = { caches: { pageCacheBytes: 65_536, recordCacheSlots: 16 } };
+  const member = await Member.open(deps, { ...makeConfig(parseArguments(flags)), tuning });
   const grpc = createGrpcServer({ ...deps, slices: member.slices });
   member.serveOn(grpc);
   const { server, address, sockets } = await listenWithLateTls(grpc);

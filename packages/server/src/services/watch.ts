@@ -1,38 +1,21 @@
 import { AnyIdWatchRequest, type ErrorSymbol, errors, grpcStatusName, services, type WatchId } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
-import type { Identity, WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
+import { copyBytes, type Steps } from '@quorate/base';
+import type { Identity, WatchCreate, WatchHub, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { type RequestSpan, type RequestSpans, watchAttributes } from '../calls/request-spans.ts';
 import { decodeRequest, failCall } from '../calls/responses.ts';
-import { meterOf } from '../load/request-meter.ts';
-import { LongResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseStream } from './preconditions.ts';
+import { watchOutputOf } from './watch-output.ts';
 
 /**
  * Serves etcdserverpb.Watch: passes the client's requests to the watch hub and sends the hub's messages to the client.
  */
 export function registerWatch(server: GrpcServer, member: MemberContext, hub: WatchHub): void {
   server.registerStream(services.Watch.methods.Watch.path, (call) => {
-    if (!refuseStream(call, member)) serveWatch(call, member, hub, server);
+    if (!refuseStream(call, member)) new WatchCall({ member, hub, server }, call).serve();
   });
-}
-
-function outputOf(call: StreamCall): Required<Omit<WatchOutput, 'long'>> {
-  const meter = meterOf(call);
-  return {
-    send: (head, body, watchedKey) => {
-      if (watchedKey !== undefined) meter?.selectWatcher(watchedKey);
-      return call.writeShared(head, body);
-    },
-    sendCopy: (response, watchedKey) => {
-      meter?.selectWatcher(watchedKey);
-      return call.write(response);
-    },
-    hasCapacity: () => call.hasCapacity(),
-    onDrain: (callback) => call.onDrain(callback),
-  };
 }
 
 /** Errors whose texts Go clients recognize. Any other error is sent as a denied permission. */
@@ -49,115 +32,119 @@ function cancelReasonOf(error: ErrorSymbol | undefined): string | undefined {
   return `rpc error: code = ${grpcStatusName(sentCode)} desc = ${message}`;
 }
 
-function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, server: GrpcServer): void {
-  const output = outputOf(call);
-  /** Requests that wait until the entry of the caller's token is applied. */
-  let queued: Uint8Array[] | undefined;
-  /** The transport delivers its buffered requests within `resume`, so all earlier requests must be handled before. */
-  const resumeReading = () => {
-    if (queued === undefined && !stream.isBacklogged) call.resume();
-  };
-  const { access } = member;
-  let releaseGuard: (() => void) | undefined;
-  const recheck = (identity: Identity) =>
-    stream.cancelUnauthorized((key, rangeEnd) =>
-      cancelReasonOf(access.permissions.checkRange(identity, key, rangeEnd)),
-    );
-  // The check uses the range end as the client sent it (GHSA-xg4h-6gfc-h4m8).
-  const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => {
-    const error = access.authorize(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd));
-    if (error === undefined) releaseGuard ??= access.guardParts(call, fail, recheck);
-    return cancelReasonOf(error);
-  };
-  const spans = member.spans === undefined ? undefined : new WatchSpans(member.spans, call);
-  // If a repair may follow, the client can continue from its last event afterwards, or at another member.
-  const endsAtDamage = () => {
-    if (member.serving.keepsDamage) return false;
-    member.clock.defer(() => fail('MemberStalled'));
-    return true;
-  };
-  const response = () => new LongResponse({ member, memory: server.responseMemory }, call);
-  const end = () => {
-    queued = undefined;
-    stream.close();
-    removeStream();
-    releaseGuard?.();
-  };
-  const fail = (symbol: ErrorSymbol) => {
-    end();
-    failCall(call, symbol);
-  };
-  const long: WatchOutput['long'] = {
-    lacksMemory: () => server.lacksStreamMemory,
-    async send(source, watchedKey) {
-      meterOf(call)?.selectWatcher(watchedKey);
-      const isOpen = await response().write(source);
-      if (!isOpen) end();
-      return isOpen;
-    },
-    fail(error) {
-      response().failWith(error);
-      end();
-    },
-  };
-  const stream = hub.openStream(
-    {
-      long,
-      send: output.send,
-      sendCopy: output.sendCopy,
-      hasCapacity: output.hasCapacity,
-      onDrain: (callback) =>
-        output.onDrain(() => {
-          callback();
-          resumeReading();
-        }),
-    },
-    {
-      authorize,
-      endsAtDamage,
-      onNoMemory: () => reportRefusal(call, 'watches'),
-      onResume: resumeReading,
-      ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }),
-    },
-  );
-  const removeStream = member.streams.add(fail, needsLeader(call));
-  const handleRequest = (bytes: Uint8Array) => {
-    const request = decodeRequest(call, AnyIdWatchRequest, bytes);
-    if (request === undefined) end();
-    else if (!serveRequest(stream, request, spans)) call.pause();
-  };
-  const handleQueued = () => {
-    queued?.forEach(handleRequest);
-    queued = undefined;
-    resumeReading();
-  };
-  call.onMessage((bytes) => {
-    if (queued === undefined && access.waitForToken(call, handleQueued, fail)) {
-      queued = [];
-      call.pause();
-    }
-    if (queued === undefined) handleRequest(bytes);
-    else queued.push(copyBytes(bytes));
-  });
-  // A client that has half-closed the stream still receives events until it cancels the call
-  // (docs/spec/semantics.md#end-of-a-watch).
-  call.onEnd(() => {});
-  call.onCancel(end);
-  call.sendHeaders();
+interface WatchCallDeps {
+  readonly member: MemberContext;
+  readonly hub: WatchHub;
+  readonly server: GrpcServer;
 }
 
-/** Returns whether the client may send more requests. */
-function serveRequest(
-  stream: WatchStream,
-  { createRequest, cancelRequest, progressRequest }: AnyIdWatchRequest,
-  spans: WatchSpans | undefined,
-): boolean {
-  if (createRequest !== undefined) return stream.create(createRequest);
-  if (cancelRequest !== undefined) {
-    spans?.cancelled(cancelRequest.watchId);
-    return stream.cancel(cancelRequest.watchId);
+/** Serves one stream. Each request passes the wait for the caller's token, the decoder, and then the hub's stream. */
+class WatchCall {
+  private readonly member: MemberContext;
+  private readonly call: StreamCall;
+  private readonly stream: WatchStream;
+  private readonly spans: WatchSpans | undefined;
+  private readonly removeStream: () => void;
+  private releaseGuard: (() => void) | undefined;
+  /** Holds the requests that wait until the entry of the caller's token is applied. */
+  private queued: Uint8Array[] | undefined;
+
+  constructor({ member, hub, server }: WatchCallDeps, call: StreamCall) {
+    this.member = member;
+    this.call = call;
+    this.spans = member.spans && new WatchSpans(member.spans, call);
+    const onResume = () => this.resumeReading();
+    this.stream = hub.openStream(watchOutputOf({ member, server, onResume, onEnd: () => this.end() }, call), {
+      authorize: (key, rangeEnd) => this.authorize(key, rangeEnd),
+      endsAtDamage: () => this.endsAtDamage(),
+      onCreated: (id, request) => this.spans?.created(id, request),
+      onNoMemory: () => reportRefusal(call, 'watches'),
+      onResume,
+    });
+    this.removeStream = member.streams.add(this.fail, needsLeader(call));
   }
-  return progressRequest === undefined || stream.requestProgress();
+
+  serve(): void {
+    const { call } = this;
+    call.onMessage((bytes) => this.receive(bytes));
+    // A client that has half-closed the stream still receives events until it cancels the call
+    // (docs/spec/semantics.md#end-of-a-watch).
+    call.onEnd(() => {});
+    call.onCancel(() => this.end());
+    call.sendHeaders();
+  }
+
+  private receive(bytes: Uint8Array): void {
+    if (this.queued === undefined && this.member.access.waitForToken(this.call, this.handleQueued, this.fail)) {
+      this.queued = [];
+      this.call.pause();
+    }
+    if (this.queued === undefined) this.handle(bytes);
+    else this.queued.push(copyBytes(bytes));
+  }
+
+  private readonly handleQueued = (): void => {
+    for (const bytes of this.queued ?? []) this.handle(bytes);
+    this.queued = undefined;
+    this.resumeReading();
+  };
+
+  private handle(bytes: Uint8Array): void {
+    const request = decodeRequest(this.call, AnyIdWatchRequest, bytes);
+    if (request === undefined) this.end();
+    else if (!this.apply(request)) this.call.pause();
+  }
+
+  /** Returns whether the client may send more requests. */
+  private apply({ createRequest, cancelRequest, progressRequest }: AnyIdWatchRequest): boolean {
+    if (createRequest !== undefined) return this.stream.create(createRequest);
+    if (cancelRequest !== undefined) {
+      this.spans?.cancelled(cancelRequest.watchId);
+      return this.stream.cancel(cancelRequest.watchId);
+    }
+    return progressRequest === undefined || this.stream.requestProgress();
+  }
+
+  /** The transport delivers its buffered requests within `resume`, so all earlier requests must be handled before. */
+  private resumeReading(): void {
+    if (this.queued === undefined && !this.stream.isBacklogged) this.call.resume();
+  }
+
+  /** The check uses the range end as the client sent it (GHSA-xg4h-6gfc-h4m8). */
+  private authorize(key: Uint8Array, rangeEnd: Uint8Array): string | undefined {
+    const { access } = this.member;
+    const error = access.authorize(this.call, (identity) => access.permissions.checkRange(identity, key, rangeEnd));
+    if (error === undefined)
+      this.releaseGuard ??= access.guardParts(this.call, this.fail, (user) => this.recheck(user));
+    return cancelReasonOf(error);
+  }
+
+  /** Cancels the watchers whose keys the user may no longer read. */
+  private recheck(identity: Identity): Steps<void> {
+    const { access } = this.member;
+    return this.stream.cancelUnauthorized((key, rangeEnd) =>
+      cancelReasonOf(access.permissions.checkRange(identity, key, rangeEnd)),
+    );
+  }
+
+  /** If a repair may follow, the client can continue from its last event afterwards, or at another member. */
+  private endsAtDamage(): boolean {
+    if (this.member.serving.keepsDamage) return false;
+    this.member.clock.defer(() => this.fail('MemberStalled'));
+    return true;
+  }
+
+  private readonly fail = (symbol: ErrorSymbol): void => {
+    this.end();
+    failCall(this.call, symbol);
+  };
+
+  private end(): void {
+    this.queued = undefined;
+    this.stream.close();
+    this.removeStream();
+    this.releaseGuard?.();
+  }
 }
 
 /**

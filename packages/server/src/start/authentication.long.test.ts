@@ -4,6 +4,7 @@ import { type AnyMethod, authpb, etcdserverpb, type Method, services } from '@qu
 import { utf8ToBytes } from '@quorate/base';
 import { type GrpcClient, GrpcStatusError } from '@quorate/transport';
 import { call, clientOf } from '../testing/member-client.ts';
+import { insideOf } from './member-inside.ts';
 import type { RunningMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -268,7 +269,7 @@ describe('a member in memory with authentication', { timeout: 60_000 }, () => {
     await client.call(KV.methods.Put, { key: bytes('y'), lease: 8n }, root);
     const createRequest = etcdserverpb.WatchCreateRequest.create({
       key: bytes('y'),
-      startRevision: member.member.revision() + 1,
+      startRevision: insideOf(member).revision() + 1,
       filters: [0],
     });
     await client.untilEvent(createRequest, root);

@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import type { LogFields } from '@quorate/base';
 import { freePorts, scratchDir, tampered, waitUntil } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
+import { insideOf } from './member-inside.ts';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -32,7 +33,6 @@ async function setUp(t: TestContext, founders: number, options: (folder: string)
       autopilot: true,
       dataDir: join(folder, `m${i}`),
       peerUrls: [urls[i] as string],
-      sharesProcess: true,
       logger: { debug() {}, info: log, warn: log, error: log },
       ...common,
       ...more,
@@ -71,8 +71,8 @@ test('a member with a wrong value, or with a deleted directory, returns under a 
   await until(() => second.memberId !== memberId);
   assert.deepEqual(second.clientUrls, clientUrls);
   assert.equal((await second.client().get('key'))?.value, 'a value that rots');
-  await until(() => first.member.cluster.voters.some(({ id }) => id === second.memberId));
-  assert.equal(first.member.cluster.members.length, 3);
+  await until(() => insideOf(first).cluster.voters.some(({ id }) => id === second.memberId));
+  assert.equal(insideOf(first).cluster.members.length, 3);
 });
 
 test('a member takes a page with one flipped bit from the cluster, and restores the bit only without a majority', async (t) => {
@@ -91,12 +91,12 @@ test('a member takes a page with one flipped bit from the cluster, and restores 
   await members[2].stop();
   rmSync(join(folder, 'm2'), { recursive: true });
   const joined = await start(2);
-  await until(() => members[0].member.cluster.voters.length === 3);
+  await until(() => insideOf(members[0]).cluster.voters.length === 3);
   await joined.stop();
   flip(2);
   const replaced = await start(2);
   assert.deepEqual([replaced.memberId === joined.memberId, logged('wrote it again')], [false, undefined]);
-  await until(() => members[0].member.cluster.voters.length === 3);
+  await until(() => insideOf(members[0]).cluster.voters.length === 3);
   await Promise.all([members[0], members[1], replaced].map((member) => member.stop()));
   flip(2);
   const starting = start(2);
@@ -114,7 +114,7 @@ test('a member joins with a peer certificate, and with another token it waits an
   const { folder, start, logged } = await setUp(t, 1, () => ({ peerTls }));
   const first = await start(0);
   await start(1);
-  assert.equal(first.member.cluster.voters.length, 2);
+  assert.equal(insideOf(first).cluster.voters.length, 2);
 
   const other = await setUp(t, 1, withToken);
   await other.start(0);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { MemoryDisk } from '@quorate/base';
 import { checkOptions } from './check-options.ts';
+import { insideOf } from './member-inside.ts';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -78,7 +79,7 @@ test('an option that would have no effect is rejected, with the nearest known op
 
 test('peer URLs work without a name and an initial cluster', async () => {
   const member = await startQuorate({ inMemory: true, peerUrls: ['http://127.0.0.1:0'] });
-  assert.equal(member.member.serving.isServing(), true);
+  assert.equal(insideOf(member).serving.isServing(), true);
   await member.stop();
 });
 

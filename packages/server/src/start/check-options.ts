@@ -60,7 +60,6 @@ const rules: OptionRules<QuorateOptions & QuorateWorkerOptions> = {
   dataDir: optional(readPath),
   inMemory: optional(boolean),
   disk: optional(methods('open', 'list', 'makeDirectory')),
-  sharesProcess: optional(boolean),
   memoryLimit: optional(where('a number or a size', isSize)),
   predecessorWaitMs: optional(notNegative),
   autopilot: optional(boolean),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
 import { op } from '@quorate/client';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const slotBytes = 4096;
@@ -43,7 +44,7 @@ test('a list, a hash and a compaction read a cold file without blocking the even
         .transaction()
         .do(...keys.slice(at, at + 50).map((key) => op.put(key, key.repeat(2000))))
         .commit();
-    await running.member.store.backend.commit();
+    await insideOf(running).store.backend.commit();
   };
   const cold = async <Result>(work: () => Promise<Result>): Promise<Result> => {
     disk.cached.clear();
@@ -52,7 +53,7 @@ test('a list, a hash and a compaction read a cold file without blocking the even
     assert.ok(disk.cached.size > count && disk.blockedReads < count / 10, `${disk.blockedReads} reads in ${work}`);
     return result;
   };
-  const compact = () => client.compact(running.member.store.currentRevision, { physical: true });
+  const compact = () => client.compact(insideOf(running).store.currentRevision, { physical: true });
   await write();
   const entries = await cold(() => client.range({ prefix: '' }).toArray());
   assert.equal(entries.filter(({ key, value }) => value === key.repeat(2000)).length, count);

@@ -8,6 +8,7 @@ import { silentLogger } from '@quorate/base';
 import { Authority, CertificateFolder, type PairOptions } from '@quorate/tls/testing';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
+import { insideOf } from './member-inside.ts';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -65,7 +66,7 @@ test("the peer port refuses a user's certificate of a shared CA, unless the allo
   const peerTls = { ...clientTls, trustedCaFile: files.write(authority.certificate) };
   const statuses = async (allowedCommonNames: string[], ...owners: PairOptions[]) => {
     const peerUrls = ['https://127.0.0.1:0'];
-    const { member } = await start({ clientTls, peerUrls, peerTls: { ...peerTls, allowedCommonNames } });
+    const member = insideOf(await start({ clientTls, peerUrls, peerTls: { ...peerTls, allowedCommonNames } }));
     const url = `${member.cluster.members[0]?.peerUrls[0]}/raft/probing`;
     const found = owners.map(async (owner) => {
       const sent = request(url, { agent: false, ca: authority.certificate, ...authority.issue(owner) }).end();
@@ -89,7 +90,7 @@ test('the name in a certificate is a user for gRPC, and the gateway then refuses
   assert.equal(await gatewayStatus((await start({ clientTls })).clientUrls[0]), 200);
   const clientUrls = ['http://127.0.0.1:0', 'https://127.0.0.1:0'];
   const member = await start({ clientTls, clientUrls, flags: { 'initial-auth': true } });
-  assert.equal(member.member.isAuthEnabled(), true);
+  assert.equal(insideOf(member).isAuthEnabled(), true);
   assert.equal(await gatewayStatus(member.clientUrls[1]), 400);
 });
 

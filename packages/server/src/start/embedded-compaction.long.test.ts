@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
 import type { Client } from '@quorate/client';
 import { freePorts, waitUntil } from '@quorate/harness';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const quotaBytes = 8_000_000;
@@ -34,11 +35,11 @@ test('a member with a chosen retention does not compact, and a later start witho
   {
     await using full = await startQuorate({ ...options, flags: withoutCompaction });
     await assert.rejects(rewrite(full.client(), 2), { symbol: 'ErrGRPCNoSpace' });
-    await waitUntil('the alarm', 60_000, () => full.member.alarms().length > 0);
+    await waitUntil('the alarm', 60_000, () => insideOf(full).alarms().length > 0);
     assert.ok(await full.client().get('key', { revision: 2 }));
   }
   await using running = await startQuorate({ ...options, flags });
-  await waitUntil('the end of the alarm', 60_000, () => running.member.alarms().length === 0);
+  await waitUntil('the end of the alarm', 60_000, () => insideOf(running).alarms().length === 0);
   await rewrite(running.client(), 1);
 });
 
@@ -50,7 +51,7 @@ test('a member compacts before another member that counts the history reaches th
   const members = await Promise.all([start(0, flags), start(1, withoutCompaction)]);
   await using embedded = members[0];
   await using other = members[1];
-  if (other.member.isLeader()) await other.client().maintenance.moveLeader(embedded.memberId);
+  if (other.isLeader) await other.client().maintenance.moveLeader(embedded.memberId);
   await rewrite(other.client(), 3);
-  assert.deepEqual(other.member.alarms(), []);
+  assert.deepEqual(insideOf(other).alarms(), []);
 });

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { type Logger, silentLogger } from '@quorate/base';
 import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const timing = { 'election-timeout': 100, 'heartbeat-interval': 10 };
@@ -37,7 +38,7 @@ test('a program continues if nobody reads the problems of its member', async () 
     const member = await startQuorate({ inMemory: true, flags: { 'quota-backend-bytes': 1e6 } });
     await new Promise((resolve) => process.stdin.once('data', resolve));
     for (const message of ['one', 'two', 'three']) {
-      member.member.logger.error(message);
+      insideOf(member).logger.error(message);
       await member.client().put('a', '');
     }
     await member.stop();`);
@@ -67,6 +68,6 @@ test('a logger like Pino gets the fields first, and advised commands name this m
   const adviceFor = (text: string) => lines.find(([, message]) => message.includes(text))?.[0].advice ?? '';
   await waitUntil('the alarm', 60_000, () => adviceFor('NOSPACE') !== '');
   assert.ok(adviceFor('NOSPACE').includes(`quorate ctl --endpoints=${running.clientUrls[0]} free-space\``));
-  running.member.logger.warn('damage', { advice: 'Run `quorate recover` with its usual flags.' });
+  insideOf(running).logger.warn('damage', { advice: 'Run `quorate recover` with its usual flags.' });
   assert.equal(adviceFor('damage'), `Run \`npx --no -- quorate recover --name=default --data-dir=${dataDir}\`.`);
 });

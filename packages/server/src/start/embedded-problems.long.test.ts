@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MemoryDisk, silentLogger } from '@quorate/base';
 import { freePorts, waitUntil } from '@quorate/harness';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const timing = { 'election-timeout': 100, 'heartbeat-interval': 10 };
@@ -64,9 +65,9 @@ test('a member prints that its history nears the quota while it still accepts pu
   const client = running.client();
   const put = async () => {
     await client.put('key', 'x'.repeat(100_000));
-    await running.member.store.backend.commit();
+    await insideOf(running).store.backend.commit();
   };
-  while (running.member.quota.usedShare <= 0.8) await put();
+  while (insideOf(running).quota.usedShare <= 0.8) await put();
   await printed(/nears its quota. It keeps all old values/);
   await assert.rejects(client.put('key', 'x'.repeat(1_000_000)), { name: 'NoSpaceError' });
   await printed(/NOSPACE/);

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { call, startWithClient } from '../testing/member-client.ts';
+import { insideOf } from './member-inside.ts';
 import type { QuorateOptions } from './quorate-options.ts';
 
 const { RequestOp, PutRequest } = etcdserverpb;
@@ -22,7 +23,7 @@ async function start(t: TestContext, flags: NonNullable<QuorateOptions['flags']>
   };
   const remove = (batch: number) =>
     call(client, DeleteRange, { key: utf8ToBytes(`${batch}/`), rangeEnd: utf8ToBytes(`${batch}0`) });
-  const { store, memory } = member.member;
+  const { store, memory } = insideOf(member);
   const usedShare = () => store.indexBytes / memory.indexBytes;
   const churn = async () => {
     for (let i = 0; i < 120; i++) {

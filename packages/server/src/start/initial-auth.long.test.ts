@@ -17,7 +17,6 @@ async function setUp(t: TestContext, size: number) {
     const member = await startQuorate({
       dataDir: join(folder, `m${i}`),
       peerUrls: [urls[i] as string],
-      sharesProcess: true,
       logger: { ...silentLogger, warn: (text) => void warnings.push(text) },
       flags: { name: `m${i}`, ...common, ...flags },
     });

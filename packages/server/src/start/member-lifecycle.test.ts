@@ -6,6 +6,7 @@ import { Deferred, MemoryDisk } from '@quorate/base';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { put } from '../testing/local-cluster.ts';
+import { insideOf } from './member-inside.ts';
 import { type StartOptions, startMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 import { RecordedLog } from './testing/observations.ts';
@@ -64,7 +65,7 @@ test('a signal cancels a start before it opens anything and before it serves, bu
   assert.deepEqual(phasesIn(logger), ['starting an', 'now serving', 'closing', 'closed']);
   const member = await start({ signal: running.signal });
   running.abort();
-  assert.equal(await put(member.member, 'key', 'value').finally(() => member.stop()), 2);
+  assert.equal(await put(insideOf(member), 'key', 'value').finally(() => member.stop()), 2);
 });
 
 test('an invalid retention fails the start before a file is written', async () => {
@@ -86,7 +87,7 @@ test('a failed write ends a start or a running member, and the program learns of
     const starting = start({ disk, logger, onFatal, onOpen: failsEarly ? breakDisk : () => {} });
     if (failsEarly) await assert.rejects(starting, { code: 'wal/failed' });
     else {
-      const { member } = await starting;
+      const member = insideOf(await starting);
       breakDisk();
       await assert.rejects(put(member, 'key', 'value'));
     }
@@ -137,7 +138,7 @@ test('a start waits for the directory of its predecessor, but not after another 
 test('a member publishes the ports that it has bound, and closes them when it stops', async () => {
   const logger = new RecordedLog();
   const running = await startQuorate({ inMemory: true, logger, peerUrls: [anyPort], flags: { name: 'a' } });
-  const [listed] = running.member.cluster.members;
+  const [listed] = insideOf(running).cluster.members;
   await running.stop();
   const [served, stopped] = ['serving peer traffic', 'stopped serving peer traffic'].map((text) =>
     logger.lines.filter(({ message }) => message === text).map(({ fields }) => `http://${fields.address}`),

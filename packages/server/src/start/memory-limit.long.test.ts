@@ -7,6 +7,7 @@ import { bytes, connect } from '@quorate/client';
 import { WebSocket } from 'ws';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { call, startWithClient } from '../testing/member-client.ts';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const { RequestOp, RangeRequest, PutRequest, TxnRequest, DeleteRangeRequest } = etcdserverpb;
@@ -83,7 +84,7 @@ test('a request without a user reads no key, and one with millions of operations
   await call(client, UserAdd, { name: 'root', password: 'p' });
   await call(client, UserGrantRole, { user: 'root', role: 'root' });
   await call(client, AuthEnable, {});
-  const { store } = member.member;
+  const { store } = insideOf(member);
   const scans = t.mock.method(store.index, 'scan');
   const userEmpty = errors.ErrGRPCUserEmpty.message;
   const nested = (count: number) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { checkOptionSlips, harmless, needsValue, type OptionCases, scratchDir } from '@quorate/harness';
 import type { TlsSettings } from '@quorate/tls';
 import { checkOptions } from './check-options.ts';
+import { insideOf } from './member-inside.ts';
 import type { QuorateOptions, QuorateWorkerOptions } from './quorate-options.ts';
 import type { StopOptions } from './running-member.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -29,7 +30,6 @@ test('a slip in any option of startQuorate throws, or has the effect of the defa
       dataDir: needsValue('string'),
       inMemory: needsValue('boolean'),
       disk: needsValue(),
-      sharesProcess: harmless('boolean'),
       clientUrls: harmless('list', 'string'),
       peerUrls: needsValue('list', 'string'),
       clientTls: needsValue('object'),
@@ -67,12 +67,13 @@ test('a slip in any setting of TLS throws', async () => {
 test('a slip in the options of stop throws, and the member keeps serving', async () => {
   const running = await startQuorate({ inMemory: true });
   const call = (options: StopOptions) => running.stop(options);
-  const state = () => running.member.serving.isServing();
+  const state = () => insideOf(running).serving.isServing();
   await checkOptionSlips({ cases: { graceful: harmless('boolean') }, valid: () => ({}), call, ...refused, state });
 });
 
 test('stop works as the listener of a signal', async () => {
-  const { member, stop } = await startQuorate({ inMemory: true });
+  const started = await startQuorate({ inMemory: true });
+  const [member, { stop }] = [insideOf(started), started];
   await stop('SIGTERM' as StopOptions);
   assert.equal(member.serving.isServing(), false);
 });

@@ -5,6 +5,7 @@ import { silentLogger } from '@quorate/base';
 import { connect } from '@quorate/client';
 import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
+import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const until = (holds: () => unknown) => waitUntil(String(holds), 60_000, () => Boolean(holds()));
@@ -41,7 +42,7 @@ async function setUp(t: TestContext, founders: number) {
     started.push(member);
     const client = connect(member.clientUrls[0] as string);
     t.after(() => client.close());
-    return { client, member: member.member, stop: () => member.stop() };
+    return { client, member: insideOf(member), stop: () => member.stop() };
   };
   return { start, urlOf, warnings, revoke: (i: number) => files.write(authority.revoke(Buffer.of(i + 1)), 'crl') };
 }

@@ -14,8 +14,6 @@ export interface QuorateOptions {
    * Stores the data on this disk. A test can pass a {@link MemoryDisk}, and later restart a member with the same disk.
    */
   readonly disk?: Disk;
-  /** @deprecated It has no effect, because a pause of all members causes no election in any case. */
-  readonly sharesProcess?: boolean;
   /**
    * Clients connect to these addresses. Port 0 uses any free port. The default is `http://127.0.0.1:0`, or
    * `https://127.0.0.1:0` with `clientTls`.

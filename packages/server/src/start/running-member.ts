@@ -1,5 +1,4 @@
 import type { Disk, Logger } from '@quorate/base';
-import type { Member } from '../member/member.ts';
 
 /** The options of `startMember`. */
 export interface StartOptions {
@@ -20,7 +19,7 @@ export interface StartOptions {
    */
   readonly onReady?: (member: RunningMember) => void;
   /** The member calls this function when it has opened its files, before it waits for a quorum. */
-  readonly onOpen?: (member: Member) => void;
+  readonly onOpen?: (member: OpenedMember) => void;
   /**
    * A long start calls this function at most every five seconds, if the start has advanced. The text is short, such as
    * `reading the keys, 40%`.
@@ -35,6 +34,22 @@ export interface StartOptions {
   readonly disk?: Disk;
   /** Cancels a start that waits for a quorum. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Describes a member that has opened its files. */
+export interface OpenedMember {
+  /** Has the members of the cluster, as far as this member knows them. */
+  readonly cluster: {
+    readonly members: readonly {
+      readonly id: bigint;
+      readonly name: string;
+      readonly isLearner: boolean;
+      readonly peerUrls: readonly string[];
+    }[];
+  };
+  isConnectedTo(memberId: bigint): boolean;
+  /** Tells whether the other member takes part in the cluster. A member can be connected without doing so. */
+  isWorking(memberId: bigint): boolean;
 }
 
 /** The options for stopping a member. */
@@ -52,7 +67,8 @@ export interface RunningMember {
   readonly clusterId: bigint;
   /** Clients can use these URLs. The URLs contain the ports that were actually bound. */
   readonly clientUrls: readonly string[];
-  readonly member: Member;
+  /** Tells whether this member is the leader at the moment. */
+  readonly isLeader: boolean;
   /**
    * Waits for active requests up to a time limit, and then closes the member. Resolves when all its files and
    * connections are closed. After a failure, it resolves once `onFatal` has run.

@@ -31,6 +31,7 @@ import { HeapGuard } from './heap-guard.ts';
 import { monitorHeap } from './heap-metrics.ts';
 import { makeHttpServices } from './http-services.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
+import { withInside } from './member-inside.ts';
 import { openClientTls } from './open-tls.ts';
 import { openPeerServer, type PeerServer } from './peer-server.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
@@ -180,7 +181,10 @@ async function openAndServe(
     memberId: member.memberId,
     clusterId: member.clusterId,
     clientUrls: clients.urls,
-    member,
+    ...withInside(() => member),
+    get isLeader() {
+      return member.isLeader();
+    },
     stop: ({ graceful = true } = {}) => {
       if (!graceful) hurry.abort();
       stopped ??= closeMember(cleanup, config, platform);

@@ -162,10 +162,10 @@ test('a member over TLS without a certificate does not start', async () => {
 });
 
 test('a Node.js that is too old is refused at the start', async () => {
-  const { groupBy } = Map;
-  Object.assign(Map, { groupBy: undefined });
+  const { node } = process.versions;
+  Object.defineProperty(process.versions, 'node', { value: '26.3.0' });
   // The check runs before the first await, so no other test sees the change.
   const started = startQuorate({ inMemory: true });
-  Object.assign(Map, { groupBy });
+  Object.defineProperty(process.versions, 'node', { value: node });
   await assert.rejects(started, { code: 'embed/runtime' });
 });

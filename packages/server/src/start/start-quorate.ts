@@ -1,5 +1,5 @@
 import { CodedError, delay, hasCode, reasonOf, silentLogger } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
+import { NodeClock, usesV8 } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
@@ -38,14 +38,15 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {
   // Otherwise the member would start, and later end the program from a timer.
-  if (typeof Map.groupBy !== 'function')
-    throw new CodedError('embed/runtime', `Node.js 26 or newer is required, and this is ${process.versions.node}`);
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+  if (usesV8 && (major < 26 || (major === 26 && minor < 4)))
+    throw new CodedError('embed/runtime', `Node.js 26.4 or newer is required, and this is ${process.versions.node}`);
   const checked = checkOptions(options);
   const settings = settingsOf(checked);
-  const { disk, inMemory = disk !== undefined, sharesProcess = false } = checked;
+  const { disk, inMemory = disk !== undefined } = checked;
   const { clientTls = {}, peerTls = {} } = checked;
   const withoutPeers = !settings.values.has('listen-peer-urls');
-  const embedding = { inMemory, sharesProcess, withoutPeers, clientTls, peerTls, compactsAtQuota: true };
+  const embedding = { inMemory, withoutPeers, clientTls, peerTls, compactsAtQuota: true };
   const config = makeConfig(settings, embedding);
   refuseUnusedTls(config, checked);
   const logger = checked.logger ?? (checked.quiet ? silentLogger : problemLogOf(config));

@@ -60,7 +60,7 @@ test('a leader that stops under load ends no watch and fails no write of another
     for (const client of clients) client.close();
     await Promise.all(members.map((member) => member.stop()));
   });
-  const leaderIndex = members.findIndex(({ member }) => member.isLeader());
+  const leaderIndex = members.findIndex(({ isLeader }) => isLeader);
   const [leader] = members.splice(leaderIndex, 1) as [RunningMember];
   const [leaderClient] = clients.splice(leaderIndex, 1) as [GrpcClient];
   t.after(() => leaderClient.close());
@@ -77,7 +77,7 @@ test('a leader that stops under load ends no watch and fails no write of another
   // The client of the leader continues at the other members immediately.
   const leaderWatch = watch(leaderClient);
   const moved = leaderWatch.ended.then(() => {
-    assert.equal(leader.member.isLeader(), false);
+    assert.equal(leader.isLeader, false);
     watchOthers();
   });
   // A member rejects such a watch while the leadership moves.

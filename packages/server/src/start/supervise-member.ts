@@ -6,6 +6,7 @@ import { parseMemberUrl } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
 import { MemberFailure } from './member-failure.ts';
+import { insideOf, withInside } from './member-inside.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 
 type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
@@ -50,9 +51,10 @@ export async function superviseMember(
     get clientUrls() {
       return current.clientUrls;
     },
-    get member() {
-      return current.member;
+    get isLeader() {
+      return current.isLeader;
     },
+    ...withInside(() => insideOf(current)),
     async stop(how?: StopOptions) {
       stopping.abort();
       // The program gets the error of a failed member through `onFatal`.

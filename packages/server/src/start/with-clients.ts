@@ -5,7 +5,7 @@ import { checkStopOptions } from './check-options.ts';
 import type { RunningMember, StopOptions } from './start-member.ts';
 
 /** A member inside a program. The member runs in the program's thread or in a worker thread. */
-export interface EmbeddedMember extends Omit<RunningMember, 'member'>, AsyncDisposable {
+export interface EmbeddedMember extends Omit<RunningMember, 'isLeader'>, AsyncDisposable {
   /**
    * Creates a client of this member. The client is closed when the member stops. The client trusts the certificate and
    * the certificate authorities of `clientTls`. It sends a client certificate only if `options` contains a certificate.
@@ -18,7 +18,7 @@ export function endpointsOf({ clientUrls }: Pick<RunningMember, 'clientUrls'>): 
   return clientUrls.map((url) => url.replace(/\/\/(0\.0\.0\.0)?:/, '//127.0.0.1:').replace('//[::]:', '//[::1]:'));
 }
 
-export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSettings): EmbeddedMember {
+export function withClients(running: Omit<RunningMember, 'isLeader'>, tls: TlsSettings): EmbeddedMember {
   const clients = new Set<Client>();
   const endpoints = endpointsOf(running);
   const stop = async (given?: StopOptions) => {

@@ -1,6 +1,8 @@
 // Runs a member, and answers each message with what this process has used so far.
+
 import { readFileSync } from 'node:fs';
 import { GCProfiler, getHeapStatistics } from 'node:v8';
+import { insideOf } from '../start/member-inside.ts';
 
 let bufferBytes = 0;
 const counting: ProxyHandler<never> = {
@@ -27,7 +29,8 @@ NodeClock.prototype.setTimer = function (delayMs, callback) {
 };
 const flags = { 'heartbeat-interval': 5000, 'election-timeout': 50_000, 'backend-batch-interval': '1h' };
 const { startQuorate } = await import('../start/start-quorate.ts');
-const { member, clientUrls } = await startQuorate({ dataDir: String(process.argv[2]), flags, quiet: true });
+const started = await startQuorate({ dataDir: String(process.argv[2]), flags, quiet: true });
+const [member, { clientUrls }] = [insideOf(started), started];
 const startMs = Math.ceil(performance.now());
 performance.now = () => startMs;
 

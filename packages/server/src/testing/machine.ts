@@ -27,7 +27,7 @@ import { memberDeps } from './member-deps.ts';
 const ownFlags = ['--name=m1', '--data-dir=/data', '--heartbeat-interval=1', '--election-timeout=10'];
 export const clusterFlag = '--initial-cluster=m1=http://localhost:2380,m2=http://localhost:2381';
 export const databasePath = '/data/member/snap/db';
-const walShape = { segmentBytes: 32_768, preallocation: 'sparse' } as const;
+export const tuning = { walShape: { segmentBytes: 32_768, preallocation: 'sparse' } } as const;
 const blockBytes = 4096;
 
 /** A disk with blocks that give an error when they are read. */
@@ -114,7 +114,7 @@ export class Machine {
     const onFatal = (error: unknown) => assert.ok(this.disk.isStopped, String(error));
     const logger: Logger = { ...silentLogger, warn, error: warn };
     const config = makeConfig(parseArguments([...this.flags, ...flags]));
-    return Member.open({ ...memberDeps(this.disk), walShape, logger, onFatal }, config);
+    return Member.open({ ...memberDeps(this.disk), logger, onFatal }, { ...config, tuning });
   }
 
   /** Starts the member, makes requests, and stops it. */
@@ -155,12 +155,11 @@ export class Machine {
   ): Promise<string> {
     const deps = {
       ...memberDeps(this.disk, new SeededRandom(2)),
-      walShape,
       onFatal() {},
       probe: async () => 'refused',
       withMembership: assert.fail,
     };
-    const recovery = new MemberRecovery(deps as never, makeConfig(parseArguments(this.flags)), options);
+    const recovery = new MemberRecovery(deps as never, { ...makeConfig(parseArguments(this.flags)), tuning }, options);
     try {
       const findings = await recovery.examine();
       const verdict = planRecovery(findings);

@@ -79,8 +79,8 @@ export const watches: Mutation[] = [
     edits: [
       edit(
         'watch/watch-hub.ts',
-        'this.becomeBlocked(watcher, revision, true);',
-        'this.becomeBlocked(watcher, revision + 1, true);',
+        'this.states.becomeBlocked(watcher, revision, true);',
+        'this.states.becomeBlocked(watcher, revision + 1, true);',
       ),
     ],
   },

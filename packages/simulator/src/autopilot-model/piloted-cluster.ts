@@ -74,8 +74,7 @@ export class PilotedCluster {
   }
 
   historyOf(disk: SimulatedDisk): History {
-    const history = this.histories.get(disk) ?? this.history;
-    this.histories.set(disk, history);
+    const history = this.histories.getOrInsertComputed(disk, () => this.history);
     return history;
   }
 

@@ -26,13 +26,11 @@ export class Observations {
       this.puts.set(name, (this.puts.get(name) ?? new Set<number>()).add(modRevision));
     }
     const key = latin1FromBytes(keyValue.key);
-    const times = this.ofKeys.get(key) ?? new KeyTimes();
-    this.ofKeys.set(key, times);
+    const times = this.ofKeys.getOrInsertComputed(key, () => new KeyTimes());
     times.unchanged.add(modRevision, seenAt);
     times.alive.add(createRevision, seenAt);
     times.versions.set(modRevision, keyValue);
-    const written = this.written.get(modRevision) ?? new Map();
-    this.written.set(modRevision, written);
+    const written = this.written.getOrInsertComputed(modRevision, () => new Map());
     if (hasValue || !written.has(key)) written.set(key, { keyValue, hasValue });
   }
 

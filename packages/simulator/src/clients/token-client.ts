@@ -32,8 +32,7 @@ export class TokenClient {
       const token = await rpc.tokenAt(node);
       if (token === undefined) continue;
       const invokedMs = scheduler.nowMs;
-      const grantedMs = receivedMs.get(token) ?? invokedMs;
-      receivedMs.set(token, grantedMs);
+      const grantedMs = receivedMs.getOrInsertComputed(token, () => invokedMs);
       const outcome = await rpc.call(node, services.KV.methods.Range, request, { timeoutMs });
       trace.add(rpc.name, `get at ${node.name}: ${outcome.kind}`);
       // With a new token, the member served a client that had authenticated again.

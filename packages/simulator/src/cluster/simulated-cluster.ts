@@ -128,6 +128,13 @@ export class SimulatedCluster {
         scheduler: this.scheduler,
         trace: this.trace,
         seed: scenario.seed,
+        tuning: {
+          walShape: { segmentBytes: scenario.walSegmentBytes[index] ?? 65_536 },
+          compactEveryEntries: scenario.compactEveryEntries[index] ?? 1_000,
+          windowBytesMin: scenario.limits?.windowBytesMin,
+          watchLimits: scenario.watchLimits[index],
+          shrinkSlackBytes: 32_768,
+        },
         memberDepsOf: (node, clock, random) => ({
           connect: (source) => {
             const openedMs = this.scheduler.nowMs;
@@ -148,11 +155,6 @@ export class SimulatedCluster {
           resolver: { resolve: (host) => Promise.reject(new CodedError('dns/not-found', `no such host: ${host}`)) },
           tokens: new SimpleTokens({ clock, random }, tokenTtlMs),
           passwords: new Passwords(plaintextHashing),
-          walShape: { segmentBytes: scenario.walSegmentBytes[index] ?? 65_536 },
-          compactEveryEntries: scenario.compactEveryEntries[index] ?? 1_000,
-          windowBytesMin: scenario.limits?.windowBytesMin,
-          watchLimits: scenario.watchLimits[index],
-          shrinkSlackBytes: 32_768,
           sha1: deps.sha1,
           sha256: deps.sha256,
           onApplied: (entry, error) => {

@@ -56,8 +56,7 @@ export class StartChecks implements NodeObserver {
   }
 
   of(node: SimulatedNode): DiskState {
-    const state = this.states.get(node) ?? new DiskState();
-    this.states.set(node, state);
+    const state = this.states.getOrInsertComputed(node, () => new DiskState());
     return state;
   }
 

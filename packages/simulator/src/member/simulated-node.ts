@@ -11,6 +11,7 @@ import {
 } from '@quorate/simulated-io';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
+import type { MemberTuning } from 'quorate/parts';
 import {
   type Member,
   type MemberConfig,
@@ -31,6 +32,7 @@ export interface SimulatedNodeDeps {
   readonly scheduler: Scheduler;
   readonly trace: Trace;
   readonly seed: number;
+  readonly tuning: MemberTuning;
   /** Returns the other dependencies of a member, for one process of the node. */
   readonly memberDepsOf: (
     node: SimulatedNode,
@@ -110,7 +112,7 @@ export class SimulatedNode implements ProcessScheduler {
   flags: readonly string[] = [];
   joinToken: MemberDeps['joinToken'];
   /** Replaces the usual settings of the simulator. */
-  tuning: Pick<MemberDeps, 'checkpointAgeMs' | 'purgeEveryMs' | 'caches'> = {};
+  tuning: MemberTuning = {};
   /** The autopilot answers other members through it, until the member is open. */
   waiting: WaitingPeerSource | undefined;
 
@@ -266,7 +268,6 @@ export class SimulatedNode implements ProcessScheduler {
     const random = sourceOf(this.deps.seed, `member ${this.name} ${processNumber}`);
     return {
       ...this.deps.memberDepsOf(this, clock, random),
-      ...this.tuning,
       clock,
       random,
       logger: this.loggerOf(processNumber),
@@ -304,7 +305,7 @@ export class SimulatedNode implements ProcessScheduler {
   }
 
   private config(): MemberConfig {
-    return makeConfig(
+    const config = makeConfig(
       parseArguments([
         `--name=${this.name}`,
         `--initial-advertise-peer-urls=${this.url}`,
@@ -312,6 +313,7 @@ export class SimulatedNode implements ProcessScheduler {
         ...this.flags,
       ]),
     );
+    return { ...config, tuning: { ...this.deps.tuning, ...this.tuning } };
   }
 
   private loggerOf(processNumber: number): Logger {

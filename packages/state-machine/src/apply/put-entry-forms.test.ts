@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DecodeError, etcdserverpb } from '@quorate/api';
-import { hexFromBytes, latin1ToBytes } from '@quorate/base';
+import { latin1ToBytes } from '@quorate/base';
 import { PutEntry } from './put-entry.ts';
 import { readShortLength } from './short-length.ts';
 import { compare, putOp, rangeOp } from './testing/test-machine.ts';
@@ -13,16 +13,7 @@ const { CompareTarget, InternalRaftRequest, PutRequest, RequestHeader, TxnReques
 const entryOf = (request: Request, id: bigint) =>
   InternalRaftRequest.encode(InternalRaftRequest.create({ ...request, header: RequestHeader.create({ id }) }));
 const describe = (id: bigint | undefined, put: etcdserverpb.PutRequest, guard: unknown[]) =>
-  [
-    id,
-    hexFromBytes(put.key),
-    hexFromBytes(put.value),
-    put.lease,
-    put.prevKv,
-    put.ignoreValue,
-    put.ignoreLease,
-    guard,
-  ].join();
+  [id, put.key.toHex(), put.value.toHex(), put.lease, put.prevKv, put.ignoreValue, put.ignoreLease, guard].join();
 
 /** The decoder is reused, as in the applier. */
 const entry = new PutEntry();
@@ -36,13 +27,7 @@ function readFast(data: Uint8Array): string | undefined {
     call.key.subarray(call.keyStart, call.keyEnd),
     call.value.subarray(call.valueStart, call.valueEnd),
   ];
-  const compared = [
-    hexFromBytes(data.subarray(guard.keyStart, guard.keyEnd)),
-    guard.modRevision,
-    CompareTarget.MOD,
-    0,
-    0,
-  ];
+  const compared = [data.subarray(guard.keyStart, guard.keyEnd).toHex(), guard.modRevision, CompareTarget.MOD, 0, 0];
   return describe((BigInt(idHigh) << 32n) | BigInt(idLow), { ...call, key, value }, isPut ? [] : compared);
 }
 
@@ -52,7 +37,7 @@ function readWithCodec(data: Uint8Array): string {
   if (txn === undefined) return describe(header.id, put ?? assert.fail('no put'), []);
   assert.ok(txn.success.length === 1 && txn.failure.length <= 1 && txn.failure.every((one) => one.requestRange));
   const guard = txn.compare.map((one) => [
-    hexFromBytes(one.key),
+    one.key.toHex(),
     one.modRevision,
     one.target,
     one.result,
@@ -103,7 +88,7 @@ test('the decoder accepts a changed entry only if the codec reads the same reque
           assert.ok(error instanceof DecodeError);
           assert.throws(() => InternalRaftRequest.decode(data), DecodeError);
         }
-        if (fast !== undefined) assert.equal(fast, readWithCodec(data), hexFromBytes(data));
+        if (fast !== undefined) assert.equal(fast, readWithCodec(data), data.toHex());
       }
     }
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { authpb, type ErrorSymbol } from '@quorate/api';
-import { hexFromBytes, latin1ToBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { latin1ToBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
 import { TestMachine } from '../apply/testing/test-machine.ts';
@@ -178,7 +178,7 @@ test('the stored records are equal to those of etcd', async () => {
   const auth = await open();
   const { backend } = auth.machine;
   const read = (bucket: (typeof BucketId)['auth' | 'authUsers' | 'authRoles'], key: string) =>
-    hexFromBytes(backend.get(bucket, latin1ToBytes(key)) ?? new Uint8Array(0));
+    (backend.get(bucket, latin1ToBytes(key)) ?? new Uint8Array(0)).toHex();
   assert.equal(read(BucketId.auth, 'authRevision'), '0000000000000001');
   assert.equal(read(BucketId.auth, 'authEnabled'), '');
   auth.setUp('user-add root x', 'user-add n none', 'role-add r', 'grant r readwrite k \\0', 'user-grant root root');
@@ -186,10 +186,7 @@ test('the stored records are equal to those of etcd', async () => {
   assert.equal(read(BucketId.auth, 'authEnabled'), '01');
   assert.equal(read(BucketId.auth, 'authRevision'), '0000000000000006');
   // The empty options are stored.
-  assert.equal(
-    read(BucketId.authUsers, 'root'),
-    `0a04726f6f741209${hexFromBytes(utf8ToBytes('hash of x'))}1a04726f6f742200`,
-  );
+  assert.equal(read(BucketId.authUsers, 'root'), `0a04726f6f741209${utf8ToBytes('hash of x').toHex()}1a04726f6f742200`);
   assert.equal(read(BucketId.authUsers, 'n'), '0a016e22020801');
   assert.equal(read(BucketId.authRoles, 'r'), '0a0172120808021201 6b1a0100'.replace(' ', ''));
   auth.as('root').setUp('disable');

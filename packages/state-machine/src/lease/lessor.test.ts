@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishSteps, hexFromBytes, noMetrics } from '@quorate/base';
+import { finishSteps, noMetrics } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
 import { MergeSort } from '../mvcc/merge-sort.ts';
@@ -14,7 +14,7 @@ function start() {
 function stored(backend: ReturnType<typeof start>['backend']): string[] {
   const pairs: string[] = [];
   backend.range(BucketId.lease, new Uint8Array(1), undefined, 100, (key, value) => {
-    pairs.push(`${hexFromBytes(key)}=${hexFromBytes(value)}`);
+    pairs.push(`${key.toHex()}=${value.toHex()}`);
     return true;
   });
   return pairs;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { checkPeerUrls, encodePromotion, type MemberInfo, membersJson } from '@quorate/api';
-import { hexFromBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { makeBootstrap } from './bootstrap.ts';
 import { compareVersions, parseVersion } from './index.ts';
 import { makeClusterId, makeMemberId } from './member.ts';
@@ -150,7 +150,7 @@ test('versions are compared by their numbers', () => {
 
 test('encoded v2 requests are equal to those of etcd', () => {
   assert.equal(
-    hexFromBytes(encodeV2Version(1n, '3.4.0')),
+    encodeV2Version(1n, '3.4.0').toHex(),
     '0801120350555' + '41a0a2f302f76657273696f6e2205332e342e30' + '2800320038004800500058006000680070007800800100',
   );
   const attributes = utf8FromBytes(encodeV2Attributes(7n, 0xc437c30fb21fc940n, 'a', ['http://127.0.0.1:23791']));

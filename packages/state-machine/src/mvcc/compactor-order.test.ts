@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { hexFromBytes, latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
+import { latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { BucketId, createMemoryBackend, MetaKey } from '@quorate/storage';
 import { openStore } from './restore.ts';
@@ -169,7 +169,7 @@ test('a compaction stores its finished revision in the format of etcd', async (t
   store.compact(7);
   await clock.settleAsync();
   const stored = store.backend.get(BucketId.meta, latin1ToBytes(MetaKey.finishedCompactRevision));
-  assert.equal(stored && hexFromBytes(stored), '00000000000000075f0000000000000000');
+  assert.equal(stored?.toHex(), '00000000000000075f0000000000000000');
 });
 
 test('a compaction that computes no hash scans no records of a backend without protection', async (t) => {

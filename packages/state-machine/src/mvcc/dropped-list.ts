@@ -35,11 +35,7 @@ class Buckets {
   private readonly byName = new Map<number, Bucket>();
 
   push(name: number, code: number): void {
-    let bucket = this.byName.get(name);
-    if (bucket === undefined) {
-      bucket = new Bucket();
-      this.byName.set(name, bucket);
-    }
+    const bucket = this.byName.getOrInsertComputed(name, () => new Bucket());
     bucket.push(code);
   }
 

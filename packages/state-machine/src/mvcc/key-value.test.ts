@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mvccpb } from '@quorate/api';
-import { hexFromBytes, joined } from '@quorate/base';
+import { joined } from '@quorate/base';
 import { isWorthSharing, KeyValueEncoder, KeyValueFields, recordLengthOf } from './key-value.ts';
 
 const source = Uint8Array.from({ length: 20_000 }, (_, i) => i % 251);
@@ -52,10 +52,7 @@ test('the decoder reads a record inside an array, skips unknown fields, and forg
   const bytes = Uint8Array.of(9, ...longTag, ...encode({ ...init, lease: -7n }), ...shortTag, 0x10, 9);
   const { keyStart, keyEnd, valueStart, valueEnd, ...numbers } = new KeyValueFields().read(bytes, 1, bytes.length - 2);
   assert.deepEqual(numbers, { create: 4, mod: 5, version: 6, lease: -7n });
-  assert.equal(
-    `${hexFromBytes(bytes.slice(keyStart, keyEnd))} ${hexFromBytes(bytes.slice(valueStart, valueEnd))}`,
-    '0102 03',
-  );
+  assert.equal(`${bytes.slice(keyStart, keyEnd).toHex()} ${bytes.slice(valueStart, valueEnd).toHex()}`, '0102 03');
   assert.deepEqual(new KeyValueFields().read(bytes, 1).read(bytes, 0, 0), new KeyValueFields());
 });
 

@@ -51,8 +51,7 @@ export class RangeSizes {
     this.ranges = new Map();
     const sizes = intervals.map((interval) => {
       const name = JSON.stringify([interval.key, interval.end]);
-      const range = this.ranges.get(name) ?? previous.get(name) ?? this.add(interval);
-      this.ranges.set(name, range);
+      const range = this.ranges.getOrInsertComputed(name, () => previous.get(name) ?? this.add(interval));
       return range;
     });
     for (const [name, range] of previous) {

@@ -3,14 +3,14 @@ import type { History, StoreEvent } from '../mvcc/contract.ts';
 import { passesFilters, WatchFlags } from './event-batch.ts';
 import { encodeEvents, type ResponseEncoder } from './response-encoder.ts';
 import type { ListItem, Subscription } from './subscription-index.ts';
-import type { Watcher } from './watcher.ts';
+import type { Watcher, WatcherGroup } from './watcher.ts';
 
 /** Describes the part of a scan that its groups use. */
 export interface GroupScan {
   readonly cursor: number;
   readonly longRevision: 'none' | 'reading' | 'sending';
   bytes: number;
-  remove(watcher: Watcher, group: CatchUpGroup): void;
+  remove(group: CatchUpGroup): void;
 }
 
 /** A part may exceed the requested size by this much, so that no small rest needs a response of its own. */
@@ -29,7 +29,7 @@ export interface BatchPart {
 /**
  * Groups the watchers of one scan that have the same interval, flags and next revision. They share one batch of events.
  */
-export class CatchUpGroup implements ListItem {
+export class CatchUpGroup implements ListItem, WatcherGroup {
   readonly scan: GroupScan;
   readonly name: string;
   readonly flags: number;
@@ -56,8 +56,8 @@ export class CatchUpGroup implements ListItem {
     this.fromRevision = first.nextRevision;
   }
 
-  remove(watcher: Watcher): void {
-    this.scan.remove(watcher, this);
+  close(): void {
+    this.scan.remove(this);
   }
 
   append(revision: number, event: StoreEvent): void {

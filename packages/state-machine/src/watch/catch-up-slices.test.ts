@@ -169,7 +169,7 @@ test('a long transaction leaves the watchers of other keys synced, and reads its
   for (let i = 0; i < 1000; i++) idle.stream.create(createRequest({ key: `idle${i}`, rangeEnd: `idle${i}~` }));
   idle.output.read();
   const watchers = [0, 4].map((i) => watch({ key: keyAt(i), rangeEnd: '' }));
-  const { mock } = t.mock.method(hub, 'becomeSynced');
+  const { mock } = t.mock.method(hub.states, 'becomeSynced');
   store.begin();
   change(numberedKeys(5));
   store.suspend();

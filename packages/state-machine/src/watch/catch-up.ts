@@ -9,26 +9,18 @@ import type { SendTimes } from './send-times.ts';
 import type { SharedScan } from './shared-scan.ts';
 import type { Subscription } from './subscription-index.ts';
 import type { Watcher } from './watcher.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 /** Describes the part of the hub that catch-up uses. */
 export interface CatchUpHost {
   readonly clock: Clock;
   readonly history: History;
-  /** The watcher has received everything and has left catch-up. */
-  becomeSynced(watcher: Watcher): void;
-  /**
-   * The stream of the watcher is full. `nextRevision` is the first revision that the watcher did not receive, and
-   * `lacksEvent` tells that it has an event for the watcher.
-   */
-  becomeBlocked(watcher: Watcher, nextRevision: number, lacksEvent: boolean): void;
+  readonly states: WatcherStates;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
-  /**
-   * The events of the revision are too large for the memory. The host sends them, and removes the watcher from
-   * catch-up.
-   */
+  /** The events of the revision are too large for the memory, so the host sends them. */
   becomeLarge(watcher: Watcher, revision: number): void;
-  /** The events or their previous key-values lie in a damaged page. The host removes the watcher from catch-up. */
+  /** The events or their previous key-values lie in a damaged page. */
   becomeDamaged(watcher: Watcher): void;
 }
 
@@ -83,28 +75,23 @@ export class CatchUp {
     this.encoder = encoder;
     this.batch = new EventBatch(encoder, times);
     this.options = options;
-    this.planner = new ScanPlanner({ clock: host.clock, onWork: () => this.schedule() }, options);
+    this.planner = new ScanPlanner({ clock: host.clock, states: host.states, onWork: () => this.schedule() }, options);
   }
 
-  /** Adds an unsynced watcher that is in no other list. */
-  add(watcher: Watcher): void {
-    this.planner.add(watcher, this.host.history.currentRevision);
+  /** Lets a watcher read the history. It has received everything before `nextRevision`. */
+  add(watcher: Watcher, nextRevision = watcher.nextRevision): void {
+    this.planner.add(watcher, nextRevision, this.host.history.currentRevision);
   }
 
-  /** Removes a watcher in state `waiting` or `scanning`. The caller must set its new state. */
-  remove(watcher: Watcher): void {
-    if (this.planner.waiting.delete(watcher)) return;
-    const group = watcher.group;
-    if (group === undefined) return;
-    group.remove(watcher);
-    const scan = this.planner.scans.find((each) => each === group.scan);
-    if (scan?.groups.size === 0) this.planner.end(scan);
+  /** Ends the scans whose watchers have all left. */
+  endEmptyScans(): void {
+    for (const scan of this.planner.scans.filter(({ groups }) => groups.size === 0)) this.planner.end(scan);
   }
 
   /** Returns the oldest revision that a watcher has not received, or Infinity. */
   oldestUnsent(): number {
     let oldest = Number.POSITIVE_INFINITY;
-    for (const { nextRevision } of this.planner.waiting) oldest = Math.min(oldest, nextRevision);
+    for (const { nextRevision } of this.host.states.waiting) oldest = Math.min(oldest, nextRevision);
     for (const { groups } of this.planner.scans)
       for (const group of groups) oldest = Math.min(oldest, group.unsentRevision);
     return oldest;
@@ -112,28 +99,20 @@ export class CatchUp {
 
   /** Cancels the watchers that still need the history below `revision`, which is compacted. */
   compacted(revision: number): void {
-    for (const watcher of this.planner.waiting) {
-      if (watcher.nextRevision >= revision) continue;
-      this.planner.waiting.delete(watcher);
-      this.host.becomeCompacted(watcher);
-    }
-    for (const scan of [...this.planner.scans]) {
-      for (const group of scan.groups) {
-        if (group.unreadRevision >= revision) continue;
-        for (let i = group.watchers.length - 1; i >= 0; i--) {
-          const watcher = group.watchers[i] as Watcher;
-          scan.remove(watcher, group);
-          this.host.becomeCompacted(watcher);
-        }
-      }
+    const { host } = this;
+    for (const watcher of host.states.waiting) if (watcher.nextRevision < revision) host.becomeCompacted(watcher);
+    for (const scan of this.planner.scans) {
+      for (const group of scan.groups)
+        if (group.unreadRevision < revision)
+          for (const watcher of group.watchers.toReversed()) host.becomeCompacted(watcher);
       if (scan.cursor < revision) {
         scan.cursorSub = 0;
         scan.longRevision = 'none';
         scan.hasPostponed = false;
       }
       scan.cursor = Math.max(scan.cursor, revision);
-      if (scan.groups.size === 0) this.planner.end(scan);
     }
+    this.endEmptyScans();
   }
 
   /** Starts again with a new history. Events that were read from the old one but not sent are read again. */
@@ -141,12 +120,7 @@ export class CatchUp {
     for (const scan of [...this.planner.scans]) {
       for (const group of scan.groups) {
         const next = group.unsentRevision;
-        for (let i = group.watchers.length - 1; i >= 0; i--) {
-          const watcher = group.watchers[i] as Watcher;
-          scan.remove(watcher, group);
-          watcher.nextRevision = Math.max(watcher.nextRevision, next);
-          this.add(watcher);
-        }
+        for (const watcher of group.watchers.toReversed()) this.add(watcher, next);
       }
       this.planner.end(scan);
     }
@@ -189,10 +163,7 @@ export class CatchUp {
     for (const group of [...scan.groups]) {
       for (const watcher of [...group.watchers]) {
         if (group.fromRevision <= scan.cursor) this.host.becomeDamaged(watcher);
-        else {
-          scan.remove(watcher, group);
-          this.add(watcher);
-        }
+        else this.add(watcher);
       }
     }
     this.planner.end(scan);
@@ -322,11 +293,7 @@ export class CatchUp {
   /** Lets the watchers of a group read the current revision of their scan again, in a later scan. */
   private postpone(scan: SharedScan, group: CatchUpGroup): void {
     scan.hasPostponed = true;
-    for (const watcher of [...group.watchers]) {
-      scan.remove(watcher, group);
-      watcher.nextRevision = Math.max(watcher.nextRevision, scan.cursor);
-      this.add(watcher);
-    }
+    for (const watcher of [...group.watchers]) this.add(watcher, scan.cursor);
   }
 
   /** Sends a long revision to at least one group and to as many as the slice allows. */
@@ -339,8 +306,7 @@ export class CatchUp {
         const watcher = group.watchers[i] as Watcher;
         const isSent = watcher.stream.sendHistory(watcher, this.batch, scan.cursor - 1);
         if (isSent && (!watcher.stream.isFull || scan.cursor <= watcher.rescuedRevision)) continue;
-        scan.remove(watcher, group);
-        this.host.becomeBlocked(watcher, isSent ? scan.cursor : scan.cursor - 1, !isSent);
+        this.host.states.becomeBlocked(watcher, isSent ? scan.cursor : scan.cursor - 1, !isSent);
       }
       this.batch.end();
       this.checkClock();
@@ -365,11 +331,9 @@ export class CatchUp {
     for (const group of scan.groups) {
       this.flush(group, true);
       const next = group.unreadRevision;
-      for (let i = group.watchers.length - 1; i >= 0; i--) {
-        const watcher = group.watchers[i] as Watcher;
-        scan.remove(watcher, group);
+      for (const watcher of group.watchers.toReversed()) {
         watcher.nextRevision = Math.max(watcher.nextRevision, next);
-        this.host.becomeSynced(watcher);
+        this.host.states.becomeSynced(watcher);
       }
       this.checkClock();
       if (this.isSliceOver) return;
@@ -400,8 +364,7 @@ export class CatchUp {
       const watcher = group.watchers[i] as Watcher;
       const isSent = watcher.stream.sendHistory(watcher, this.batch, firstRevision);
       if (isSent && (isLast || watcher.stream.mayTakeHistory(watcher, part.nextRevision))) continue;
-      group.remove(watcher);
-      this.host.becomeBlocked(watcher, isSent ? part.nextRevision : firstRevision, !isSent);
+      this.host.states.becomeBlocked(watcher, isSent ? part.nextRevision : firstRevision, !isSent);
     }
   }
 }

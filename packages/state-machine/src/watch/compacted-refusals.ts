@@ -21,13 +21,8 @@ export class CompactedRefusals {
   }
 
   add(watcher: Watcher): void {
-    watcher.state = 'refused';
     if (this.waiting === undefined) this.refuseAll(new Set([watcher]));
     else this.waiting.add(watcher);
-  }
-
-  remove(watcher: Watcher): void {
-    this.waiting?.delete(watcher);
   }
 
   close(): void {
@@ -37,10 +32,11 @@ export class CompactedRefusals {
 
   private refuseAll(watchers: ReadonlySet<Watcher>): void {
     this.waiting = undefined;
-    if (watchers.size === 0) return;
+    const refused = [...watchers].filter(({ state }) => state.kind === 'refused');
+    if (refused.length === 0) return;
     const next = new Set<Watcher>();
     this.waiting = next;
     this.timer = this.clock.setTimer(intervalMs, () => this.refuseAll(next));
-    for (const watcher of watchers) this.refuse(watcher);
+    for (const watcher of refused) this.refuse(watcher);
   }
 }

@@ -115,14 +115,12 @@ export class KeptHistory implements PinOwner {
 
   private rescue(watcher: Watcher): void {
     watcher.rescuedRevision = this.host.history.compactRevision;
-    watcher.stream.blocked.delete(watcher);
     this.host.unblock(watcher);
   }
 
   /** Catch-up moves a watcher to its next event, which may be after the compaction. */
   private endWait(watcher: Watcher): void {
-    watcher.stream.blocked.delete(watcher);
-    if (watcher.lacksEvent) this.host.becomeCompacted(watcher);
+    if (watcher.state.kind === 'blocked' && watcher.state.lacksEvent) this.host.becomeCompacted(watcher);
     else this.host.unblock(watcher);
   }
 }

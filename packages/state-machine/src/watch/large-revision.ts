@@ -63,7 +63,7 @@ export class LargeRevision {
     };
     // The caller may be applying an entry, or serving many watchers.
     yield;
-    for (let sub: number | undefined = 0; sub !== undefined && this.watcher.state !== 'closed'; yield) {
+    for (let sub: number | undefined = 0; sub !== undefined && this.watcher.state.kind !== 'closed'; yield) {
       this.hold();
       sub = this.visit(sub, add);
     }

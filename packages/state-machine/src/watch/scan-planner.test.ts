@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { noMetrics } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { CatchUpGroup } from './catch-up-group.ts';
 import { ScanPlanner } from './scan-planner.ts';
 import { SharedScan } from './shared-scan.ts';
 import { createWatcher } from './testing/test-hub.ts';
 import type { Watcher } from './watcher.ts';
+import { WatcherStates } from './watcher-states.ts';
 
 const current = 100_000;
 
@@ -13,9 +15,11 @@ function start(nearRevisions = 10) {
   const clock = new ManualClock();
   clock.advance(5000);
   let hasWork = false;
+  const states = new WatcherStates(noMetrics);
   const planner = new ScanPlanner(
     {
       clock,
+      states,
       onWork: () => {
         hasWork = true;
       },
@@ -30,15 +34,17 @@ function start(nearRevisions = 10) {
   };
   /** Adds a watcher that lacks this many revisions. */
   const add = (distance: number, isNew = false) => {
-    const watcher = Object.assign(createWatcher(current + 1 - distance), { isNew });
-    planner.add(watcher, current);
+    const watcher = createWatcher(current + 1 - distance);
+    if (!isNew) states.becomeBlocked(watcher, 0, false);
+    planner.add(watcher, 0, current);
     run();
     return watcher;
   };
-  return { clock, planner, run, add };
+  return { clock, states, planner, run, add };
 }
 
-const scanOf = (watcher: Watcher) => watcher.group?.scan as SharedScan;
+const scanOf = ({ state }: Watcher) =>
+  state.kind === 'scanning' ? ((state.group as CatchUpGroup).scan as SharedScan) : assert.fail(state.kind);
 /** Lets the scan of a watcher pass all revisions, so that no other watcher can join it. */
 const finishReading = (watcher: Watcher, visits = 0) => Object.assign(scanOf(watcher), { cursor: current + 1, visits });
 
@@ -51,9 +57,9 @@ test('a watcher joins a scan that has not reached it, if that scan is near or at
     [11, 1, true],
     [12, 1, false],
   ] as const) {
-    const { add, planner } = start();
+    const { add, planner, states } = start();
     assert.equal(scanOf(add(scanDistance)) === scanOf(add(distance)), joins, `${scanDistance} and ${distance}`);
-    assert.deepEqual([planner.waiting.size, planner.scans[0]?.distance], [0, scanDistance]);
+    assert.deepEqual([states.waiting.size, planner.scans[0]?.distance], [0, scanDistance]);
   }
 });
 
@@ -69,26 +75,26 @@ test('a watcher joins the nearest scan, but none that has begun its first revisi
 test('a new watcher waits 5 ms for others only if it is far behind and can join no scan', () => {
   const { add, run } = start();
   const [near, far] = [add(10, true), add(11, true)];
-  assert.deepEqual([near.state, far.state], ['scanning', 'waiting']);
+  assert.deepEqual([near.state.kind, far.state.kind], ['scanning', 'waiting']);
   const first = add(1000, true);
   run(4);
   const second = add(2000, true);
   run(4);
-  assert.equal(first.state, 'waiting');
+  assert.equal(first.state.kind, 'waiting');
   run(1);
-  assert.ok(first.group !== undefined && scanOf(first) === scanOf(second));
-  assert.deepEqual([add(1500, true).state, first.isNew], ['scanning', false]);
+  assert.ok(scanOf(first) === scanOf(second));
+  assert.equal(add(1500, true).state.kind, 'scanning');
 });
 
 test('new watchers that keep arriving wait for 100 ms at most', () => {
   const { add, run } = start();
   const first = add(1000, true);
   for (let ms = 0; ms < 100; ms++) {
-    assert.equal(first.state, 'waiting');
+    assert.equal(first.state.kind, 'waiting');
     add(1000, true);
     run(1);
   }
-  assert.equal(first.state, 'scanning');
+  assert.equal(first.state.kind, 'scanning');
 });
 
 test('a new watcher waits for a round only if their distances differ by at most a factor of eight', () => {
@@ -100,11 +106,11 @@ test('a new watcher waits for a round only if their distances differ by at most 
   ] as const) {
     const { add } = start(1000);
     finishReading(add(80, true));
-    assert.equal(add(distance, true).state === 'waiting', waits, `distance ${distance}`);
+    assert.equal(add(distance, true).state.kind === 'waiting', waits, `distance ${distance}`);
   }
   const { add } = start(1000);
   finishReading(add(80));
-  assert.equal(add(80, true).state, 'scanning', 'the scan of a resumed watcher is no round');
+  assert.equal(add(80, true).state.kind, 'scanning', 'the scan of a resumed watcher is no round');
 });
 
 test('the next round begins after a pause of one millisecond for each 50 visits, and of 100 ms at most', () => {
@@ -113,35 +119,35 @@ test('the next round begins after a pause of one millisecond for each 50 visits,
     [500, 10],
     [1_000_000, 100],
   ] as const) {
-    const { add, run, planner, clock } = start(1000);
+    const { add, run, planner, clock, states } = start(1000);
     const round = finishReading(add(80, true), visits);
     const [next, left] = [add(80, true), add(70, true)];
-    planner.waiting.delete(left);
+    states.end(left, 'closed');
     for (let i = 0; i < 2; i++) planner.end(round);
     assert.deepEqual([planner.scans.length, clock.timerCount], [0, Math.sign(pauseMs)]);
     assert.equal(planner.hasUndecided ? 0 : clock.nextTimerMs(), pauseMs);
     run(pauseMs);
-    assert.deepEqual([next.state, next.hasWaited, left.state], ['scanning', false, 'waiting']);
+    assert.deepEqual([next.state.kind, left.state.kind], ['scanning', 'closed']);
     planner.end(finishReading(next));
-    assert.equal(add(80, true).state, 'scanning', 'a round that has ended is no obstacle');
+    assert.equal(add(80, true).state.kind, 'scanning', 'a round that has ended is no obstacle');
   }
 });
 
 test('a resumed watcher waits once beside four similar scans, and without a pause', () => {
-  const { add, run, planner } = start();
+  const { add, run, planner, states } = start();
   const scans = [1, 2, 3, 4].map(() => finishReading(add(80), 1_000_000));
   const watchers = [add(80), add(80)];
   assert.deepEqual(
-    watchers.map(({ state }) => state),
+    watchers.map(({ state }) => state.kind),
     ['waiting', 'waiting'],
   );
   planner.end(scans[0] as SharedScan);
   planner.scans.push(new SharedScan(current + 1, 80));
-  planner.waiting.delete(watchers[1] as Watcher);
+  states.end(watchers[1] as Watcher, 'closed');
   run();
   assert.deepEqual(
-    watchers.map(({ state }) => state),
-    ['scanning', 'waiting'],
+    watchers.map(({ state }) => state.kind),
+    ['scanning', 'closed'],
   );
 });
 
@@ -153,14 +159,15 @@ test('a closed planner leaves no timer', () => {
 });
 
 test('watchers share a group if they need the same events, until their scan has passed their first revision', () => {
-  const scan = new SharedScan(5, 1);
+  const [scan, states] = [new SharedScan(5, 1), new WatcherStates(noMetrics)];
   const groupOf = (...args: Parameters<typeof createWatcher>) => {
     const watcher = createWatcher(...args);
-    scan.add(watcher);
-    return watcher.group as CatchUpGroup;
+    const group = scan.groupFor(watcher);
+    states.becomeScanning(watcher, group);
+    return group;
   };
   const empty = (group: CatchUpGroup) => {
-    for (const watcher of [...group.watchers]) group.remove(watcher);
+    for (const watcher of [...group.watchers]) states.end(watcher, 'closed');
   };
   const first = groupOf(5);
   assert.ok(groupOf(5) === first);

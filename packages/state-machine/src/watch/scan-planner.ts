@@ -1,9 +1,11 @@
 import { type Clock, MinHeap, type Timer } from '@quorate/base';
 import { SharedScan } from './shared-scan.ts';
 import type { Watcher } from './watcher.ts';
+import type { WatcherStates } from './watcher-states.ts';
 
 export interface ScanPlannerDeps {
   readonly clock: Clock;
+  readonly states: WatcherStates;
   /** The planner calls it when it has watchers to assign. */
   readonly onWork: () => void;
 }
@@ -36,12 +38,12 @@ const visitsPerPauseMs = 50;
  */
 export class ScanPlanner {
   readonly scans: SharedScan[] = [];
-  /** Holds the watchers that belong to no scan. */
-  readonly waiting = new Set<Watcher>();
   private readonly deps: ScanPlannerDeps;
   private readonly nearRevisions: number;
-  /** Holds the watchers that need a decision, the furthest first. Some may have left {@link waiting}. */
+  /** Holds the watchers that need a decision, the furthest first. Some may no longer wait. */
   private readonly undecided = new MinHeap<Watcher>(() => 0);
+  /** Holds the watchers that have waited for the end of another scan. */
+  private readonly delayed = new WeakSet<Watcher>();
   /** Holds the rounds that run, or whose pause lasts. */
   private readonly rounds = new Set<SharedScan>();
   /** Holds the new watchers that wait for further ones. */
@@ -58,11 +60,11 @@ export class ScanPlanner {
     return this.undecided.size > 0;
   }
 
-  add(watcher: Watcher, currentRevision: number): void {
-    watcher.state = 'waiting';
-    this.waiting.add(watcher);
+  /** Lets a watcher wait for a scan that begins at or before `nextRevision`. */
+  add(watcher: Watcher, nextRevision: number, currentRevision: number): void {
+    this.deps.states.becomeWaiting(watcher, nextRevision);
     const distance = distanceOf(watcher, currentRevision);
-    const isAlone = watcher.isNew && distance > this.nearRevisions && !this.findScan(watcher, distance);
+    const isAlone = isNew(watcher) && distance > this.nearRevisions && !this.findScan(watcher, distance);
     if (isAlone) this.gather(watcher);
     else this.release([watcher]);
   }
@@ -72,25 +74,23 @@ export class ScanPlanner {
    */
   assignNext(currentRevision: number): void {
     const watcher = this.undecided.pop();
-    if (!this.waiting.has(watcher)) return;
+    if (watcher.state.kind !== 'waiting') return;
     const distance = distanceOf(watcher, currentRevision);
     let scan = this.findScan(watcher, distance);
     if (scan === undefined) {
       // A watcher waits only once. Otherwise shorter and longer scans could delay it in turns for ever.
-      const obstacle = watcher.hasWaited ? undefined : this.findObstacle(watcher, distance);
+      const obstacle = this.delayed.has(watcher) ? undefined : this.findObstacle(watcher, distance);
       if (obstacle !== undefined) {
-        watcher.hasWaited = true;
+        this.delayed.add(watcher);
         obstacle.successors.push(watcher);
         return;
       }
-      scan = new SharedScan(watcher.nextRevision, distance, watcher.isNew);
+      scan = new SharedScan(watcher.nextRevision, distance, isNew(watcher));
       this.scans.push(scan);
-      if (watcher.isNew) this.rounds.add(scan);
+      if (isNew(watcher)) this.rounds.add(scan);
     }
-    this.waiting.delete(watcher);
-    watcher.isNew = false;
-    watcher.hasWaited = false;
-    scan.add(watcher);
+    this.delayed.delete(watcher);
+    this.deps.states.becomeScanning(watcher, scan.groupFor(watcher));
   }
 
   /** Removes a scan that has no watchers. A second call does nothing. */
@@ -121,11 +121,11 @@ export class ScanPlanner {
   }
 
   /** Returns the scan for whose end the watcher must wait. */
-  private findObstacle({ isNew }: Watcher, distance: number): SharedScan | undefined {
-    const similar = [...(isNew ? this.rounds : this.scans)].filter(
+  private findObstacle(watcher: Watcher, distance: number): SharedScan | undefined {
+    const similar = [...(isNew(watcher) ? this.rounds : this.scans)].filter(
       (scan) => scan.distance <= similarFactor * distance && distance <= similarFactor * scan.distance,
     );
-    return isNew || similar.length >= similarScansMax ? similar[0] : undefined;
+    return isNew(watcher) || similar.length >= similarScansMax ? similar[0] : undefined;
   }
 
   private gather(watcher: Watcher): void {
@@ -148,10 +148,13 @@ export class ScanPlanner {
   }
 
   private release(watchers: readonly Watcher[]): void {
-    for (const watcher of watchers) if (this.waiting.has(watcher)) this.undecided.push(watcher.nextRevision, watcher);
+    for (const watcher of watchers)
+      if (watcher.state.kind === 'waiting') this.undecided.push(watcher.nextRevision, watcher);
     if (this.hasUndecided) this.deps.onWork();
   }
 }
+
+const isNew = ({ state }: Watcher): boolean => state.kind === 'waiting' && state.isNew;
 
 const distanceOf = ({ nextRevision }: Watcher, currentRevision: number): number =>
   Math.max(currentRevision - nextRevision + 1, 1);

@@ -1,6 +1,6 @@
 import type { History } from '../mvcc/contract.ts';
 import { CatchUpGroup, groupName } from './catch-up-group.ts';
-import { appendItem, removeItem, SubscriptionIndex } from './subscription-index.ts';
+import { appendItem, SubscriptionIndex } from './subscription-index.ts';
 import type { Watcher } from './watcher.ts';
 
 /** The search of a scan in the index visits at most this many keys and revisions, which takes about one slice. */
@@ -75,8 +75,8 @@ export class SharedScan {
     return this.cursorSub === 0 ? this.cursor : this.cursor + 1;
   }
 
-  /** Adds a watcher whose next revision is not before {@link nextWholeRevision}. */
-  add(watcher: Watcher): void {
+  /** Returns the group for a watcher whose next revision is not before {@link nextWholeRevision}. */
+  groupFor(watcher: Watcher): CatchUpGroup {
     const name = groupName(watcher);
     let group = this.groupsByName.get(name);
     // When the scan has passed the group's `fromRevision`, the group may have collected or sent events. New watchers
@@ -85,21 +85,13 @@ export class SharedScan {
       group = new CatchUpGroup(this, name, watcher);
       this.groupsByName.set(name, group);
       this.groups.add(group);
-      group.subscription = this.index.add(watcher.key, watcher.end, group);
+      group.subscription = this.index.add(watcher.key, watcher.end);
+      appendItem(group.subscription.items, group);
     }
-    watcher.state = 'scanning';
-    watcher.group = group;
-    appendItem(group.watchers, watcher);
+    return group;
   }
 
-  /** Removes the watcher. The caller must set its new state. */
-  remove(watcher: Watcher, group: CatchUpGroup): void {
-    removeItem(group.watchers, watcher);
-    watcher.group = undefined;
-    if (group.watchers.length === 0) this.removeGroup(group);
-  }
-
-  private removeGroup(group: CatchUpGroup): void {
+  remove(group: CatchUpGroup): void {
     group.clearBatch();
     this.hasLostGroup = true;
     this.groups.delete(group);

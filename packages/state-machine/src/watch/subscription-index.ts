@@ -50,25 +50,14 @@ export class SubscriptionIndex<T extends ListItem> {
     return this.byKey.size + this.byRange.size;
   }
 
-  add(key: string, end: string, item: T): Subscription<T> {
-    let subscription: Subscription<T> | undefined;
-    if (end === '') {
-      subscription = this.byKey.get(key);
-      if (subscription === undefined) {
-        subscription = new Subscription(key, end);
-        this.byKey.set(key, subscription);
-      }
-    } else {
-      const name = rangeName(key, end);
-      subscription = this.byRange.get(name);
-      if (subscription === undefined) {
-        subscription = new Subscription(key, end);
-        this.byRange.set(name, subscription);
-        this.tree.insert(subscription);
-      }
-    }
-    appendItem(subscription.items, item);
-    return subscription;
+  /** Returns the subscription of an interval. The caller must append an item to it. */
+  add(key: string, end: string): Subscription<T> {
+    if (end === '') return this.byKey.getOrInsertComputed(key, () => new Subscription(key, end));
+    return this.byRange.getOrInsertComputed(rangeName(key, end), () => {
+      const subscription = new Subscription<T>(key, end);
+      this.tree.insert(subscription);
+      return subscription;
+    });
   }
 
   remove(subscription: Subscription<T>, item: T): void {

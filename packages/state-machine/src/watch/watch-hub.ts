@@ -19,11 +19,12 @@ import { KeptHistory, type KeptHistoryHost } from './kept-history.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
-import { type Subscription, SubscriptionIndex } from './subscription-index.ts';
+import type { Subscription } from './subscription-index.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
 import { type StreamOptions, WatchStream, watchCancelReason } from './watch-stream.ts';
 import { bytesOfWatcher, type Watcher } from './watcher.ts';
+import { WatcherStates } from './watcher-states.ts';
 
 export interface WatchHubDeps {
   readonly history: History;
@@ -73,7 +74,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
    * events up to it.
    */
   private notifiedRevision: number;
-  private readonly index = new SubscriptionIndex<Watcher>();
+  readonly states: WatcherStates;
   private readonly batch: EventBatch;
   private readonly catchUp: CatchUp;
   private readonly refusals: CompactedRefusals;
@@ -91,11 +92,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   /** The estimated memory of all watchers. */
   watcherBytes = 0;
   private watcherCount = 0;
-  private syncedCount = 0;
-  private unsyncedCount = 0;
   private readonly streamGauge: Gauge;
   private readonly watcherGauge: Gauge;
-  private readonly slowGauge: Gauge;
 
   constructor(deps: WatchHubDeps, options: WatchHubOptions = {}) {
     this.clock = deps.clock;
@@ -107,13 +105,13 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.notifiedRevision = deps.history.currentRevision;
     this.encoder = new ResponseEncoder(deps.writeHeader);
     const metrics = deps.metrics ?? noMetrics;
+    this.states = new WatcherStates(metrics);
     this.sendTimes = new SendTimes(deps.clock, metrics);
     this.batch = new EventBatch(this.encoder, this.sendTimes);
     this.slices = deps.slices ?? new SliceScheduler(deps.clock);
     this.catchUp = new CatchUp(this.slices, this, this.encoder, this.sendTimes, this.options);
     this.streamGauge = metrics.gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams');
     this.watcherGauge = metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Watchers');
-    this.slowGauge = metrics.gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind');
   }
 
   get history(): History {
@@ -122,7 +120,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
 
   /** Returns whether the store must report changes. Unsynced watchers read them from the history. */
   get hasWatchers(): boolean {
-    return this.syncedCount > 0;
+    return this.states.synced.size > 0;
   }
 
   /** Opens a stream without watchers. The caller must close it when the call ends. */
@@ -146,7 +144,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.notifiedRevision = revision;
     const matches = this.matches;
     if (events.length === 1) {
-      this.index.collect((events[0] as StoreEvent).key, matches);
+      this.states.synced.collect((events[0] as StoreEvent).key, matches);
       if (matches.length === 0) return;
       for (const subscription of matches) this.deliver(subscription, revision, events);
     } else {
@@ -173,15 +171,11 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
       sub = this.collectChanged(revision, sub, subscriptions);
       for (const watcher of subscriptions.values().flatMap(({ items }) => items.slice())) {
         if (++visits % watchersPerStep === 0) yield;
-        if (watcher.state !== 'synced' || watcher.nextRevision > revision) continue;
-        this.leaveSynced(watcher);
-        watcher.nextRevision = revision;
-        this.catchUp.add(watcher);
+        if (watcher.state.kind === 'synced' && watcher.nextRevision <= revision) this.catchUp.add(watcher, revision);
       }
       if (sub !== undefined) yield;
     }
     this.isMarkingUnsynced = false;
-    this.slowGauge.set(this.unsyncedCount);
   }
 
   /**
@@ -198,7 +192,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
         return false;
       }
       clearArray(found);
-      this.index.collect(key, found);
+      this.states.synced.collect(key, found);
       for (const subscription of found) into.add(subscription);
       visits += 1 + found.length;
       return true;
@@ -208,7 +202,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     } catch (error) {
       if (!isDamagedPage(error)) throw error;
       // Any key may have changed. Catch-up reports the damage to the watchers.
-      this.index.forEach((subscription) => void into.add(subscription));
+      this.states.synced.forEach((subscription) => void into.add(subscription));
     }
     return nextSub;
   }
@@ -219,11 +213,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
 
   cancelBelow(revision: number): void {
     this.catchUp.compacted(revision);
-    for (const watcher of this.blockedWatchers()) {
-      if (watcher.nextRevision >= revision) continue;
-      watcher.stream.blocked.delete(watcher);
-      this.becomeCompacted(watcher);
-    }
+    for (const watcher of this.blockedWatchers()) if (watcher.nextRevision < revision) this.becomeCompacted(watcher);
   }
 
   oldestInCatchUp(): number {
@@ -244,14 +234,13 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     const previousRevision = this.notifiedRevision;
     this.notifiedRevision = history.currentRevision;
     const synced: Watcher[] = [];
-    this.index.forEach((subscription) => {
+    this.states.synced.forEach((subscription) => {
       for (const watcher of subscription.items) synced.push(watcher);
     });
     this.catchUp.restart();
     for (const watcher of synced) {
       watcher.nextRevision = Math.max(watcher.nextRevision, previousRevision + 1);
       if (watcher.nextRevision > history.currentRevision) continue;
-      this.leaveSynced(watcher);
       this.catchUp.add(watcher);
     }
     this.cancelBelow(history.compactRevision);
@@ -269,34 +258,26 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     if (watcher.nextRevision <= history.currentRevision && history.findFirstChange)
       watcher.nextRevision = history.findFirstChange(watcher.key, watcher.end, watcher.nextRevision);
     if (watcher.nextRevision > history.currentRevision) {
-      this.enterSynced(watcher);
-      return;
-    }
-    this.unsyncedCount++;
-    watcher.isNew = true;
-    if (watcher.nextRevision < history.compactRevision) this.refusals.add(watcher);
-    else this.catchUp.add(watcher);
-    this.slowGauge.set(this.unsyncedCount);
+      this.states.becomeSynced(watcher);
+    } else if (watcher.nextRevision < history.compactRevision) {
+      this.states.end(watcher, 'refused');
+      this.refusals.add(watcher);
+    } else this.catchUp.add(watcher);
   }
 
   /** Removes a watcher that the client canceled or whose stream is closed. */
   unregister(watcher: Watcher): void {
-    if (watcher.state === 'synced') this.leaveSynced(watcher);
-    else if (watcher.state === 'blocked') watcher.stream.blocked.delete(watcher);
-    else if (watcher.state === 'refused') this.refusals.remove(watcher);
-    else this.catchUp.remove(watcher);
-    if (watcher.state !== 'compacted') this.unsyncedCount--;
-    watcher.state = 'closed';
+    this.states.end(watcher, 'closed');
+    this.catchUp.endEmptyScans();
     this.watcherCount--;
     this.watcherBytes -= bytesOfWatcher(watcher);
     this.watcherGauge.set(this.watcherCount);
-    this.slowGauge.set(this.unsyncedCount);
   }
 
   /** Resumes a watcher whose stream has capacity again. */
   unblock(watcher: Watcher): void {
     const { currentRevision, compactRevision, pins } = this.currentHistory;
-    if (watcher.nextRevision > currentRevision) this.becomeSynced(watcher);
+    if (watcher.nextRevision > currentRevision) this.states.becomeSynced(watcher);
     else if (watcher.nextRevision < pins.oldestForWatchers(compactRevision)) this.becomeCompacted(watcher);
     else this.catchUp.add(watcher);
   }
@@ -306,60 +287,21 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.streamGauge.set(this.streams.size);
   }
 
-  becomeSynced(watcher: Watcher): void {
-    this.unsyncedCount--;
-    this.slowGauge.set(this.unsyncedCount);
-    this.enterSynced(watcher);
-  }
-
-  becomeBlocked(watcher: Watcher, nextRevision: number, lacksEvent: boolean): void {
-    watcher.lacksEvent = lacksEvent;
-    watcher.nextRevision = Math.max(watcher.nextRevision, nextRevision);
-    watcher.state = 'blocked';
-    watcher.stream.blocked.add(watcher);
-  }
-
   becomeCompacted(watcher: Watcher): void {
-    this.unsyncedCount--;
-    this.slowGauge.set(this.unsyncedCount);
-    watcher.state = 'compacted';
+    this.states.end(watcher, 'canceled');
     watcher.stream.sendCompacted(watcher, this.currentHistory.compactRevision);
   }
 
   becomeLarge(watcher: Watcher, revision: number): void {
     const hasCapacity = watcher.stream.hasCapacity();
-    this.catchUp.remove(watcher);
     if (hasCapacity) watcher.stream.sendLarge(watcher, revision);
-    this.becomeBlocked(watcher, hasCapacity ? revision + 1 : revision, !hasCapacity);
+    this.states.becomeBlocked(watcher, hasCapacity ? revision + 1 : revision, !hasCapacity);
   }
 
   becomeDamaged(watcher: Watcher): void {
-    if (watcher.stream.endsAtDamage?.() !== true) {
-      watcher.stream.cancel(watcher.id, watchCancelReason.damaged, this.currentHistory.currentRevision + 1);
-      return;
-    }
-    // The watcher stays in its stream, so that no progress response skips its events.
-    if (watcher.state === 'synced') this.leaveSynced(watcher);
-    else this.catchUp.remove(watcher);
-    this.unsyncedCount--;
-    watcher.state = 'compacted';
-  }
-
-  private enterSynced(watcher: Watcher): void {
-    watcher.state = 'synced';
-    watcher.subscription = this.index.add(watcher.key, watcher.end, watcher);
-    watcher.stream.syncedCount++;
-    this.syncedCount++;
-  }
-
-  /** Makes the watcher unsynced. The caller must then add it to catch-up or to the blocked watchers. */
-  private leaveSynced(watcher: Watcher): void {
-    assert(watcher.subscription !== undefined, 'a synced watcher is in the index');
-    this.index.remove(watcher.subscription, watcher);
-    watcher.subscription = undefined;
-    watcher.stream.syncedCount--;
-    this.syncedCount--;
-    this.unsyncedCount++;
+    // In a stream that ends, the watcher stays unsynced, so that no progress response skips its events.
+    if (watcher.stream.endsAtDamage?.() === true) this.states.end(watcher, 'canceled');
+    else watcher.stream.cancel(watcher.id, watchCancelReason.damaged, this.currentHistory.currentRevision + 1);
   }
 
   /**
@@ -369,7 +311,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     const { matches, found } = this;
     for (const event of events) {
       clearArray(found);
-      this.index.collect(event.key, found);
+      this.states.synced.collect(event.key, found);
       for (const subscription of found) {
         if (subscription.events.length === 0) matches.push(subscription);
         subscription.events.push(event);
@@ -395,9 +337,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
       }
       if (body.length > 0) {
         if (watcher.stream.isFull) {
-          this.leaveSynced(watcher);
-          this.becomeBlocked(watcher, revision, true);
-          this.slowGauge.set(this.unsyncedCount);
+          this.states.becomeBlocked(watcher, revision, true);
           continue;
         }
         watcher.stream.sendEvents(watcher, batch);

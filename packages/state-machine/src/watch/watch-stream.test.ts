@@ -422,8 +422,7 @@ test('a closed stream sends nothing and leaves no watchers in the hub', () => {
   store.put('foo');
   clock.advance(1000);
   assert.deepEqual(received(output), []);
-  const counts = JSON.stringify(hub, ['watcherCount', 'syncedCount', 'unsyncedCount']);
-  assert.equal(counts, '{"watcherCount":0,"syncedCount":0,"unsyncedCount":0}');
+  assert.deepEqual([hub.watcherBytes, hub.states.synced.size, hub.states.waiting.size], [0, 0, 0]);
 });
 
 test('watchers resume where they stopped after the snapshot of a leader', () => {

@@ -130,9 +130,9 @@ function watchFlagsOf(request: WatchCreate): number {
  * stop reading requests until {@link isBacklogged} is false, which the drain of the output causes.
  */
 export class WatchStream {
-  /** Counts the watchers in state `synced`. The hub updates it. */
+  /** Counts the watchers in state `synced`. `WatcherStates` updates it. */
   syncedCount = 0;
-  /** Holds the watchers in state `blocked`. The hub updates the set. */
+  /** Holds the watchers in state `blocked`. `WatcherStates` updates the set. */
   readonly blocked = new Set<Watcher>();
   private readonly hub: StreamHost;
   private readonly output: WatchOutput;
@@ -231,7 +231,7 @@ export class WatchStream {
   *cancelUnauthorized(authorize: NonNullable<StreamOptions['authorize']>): Steps<void> {
     for (const { id, key, end, state } of this.watchers.values()) {
       const rangeEnd = latin1ToBytes(end === openEnd ? '\0' : end);
-      const reason = state === 'compacted' ? undefined : authorize(latin1ToBytes(key), rangeEnd);
+      const reason = state.kind === 'canceled' ? undefined : authorize(latin1ToBytes(key), rangeEnd);
       if (reason !== undefined) this.cancel(id, reason);
       yield;
     }
@@ -373,7 +373,7 @@ export class WatchStream {
     const bytesMax = watcher.fragment ? options.fragmentBytes - head(false).length : Number.POSITIVE_INFINITY;
     const fragments = await slices.finishSteps(large.measure(bytesMax), 'watch');
     large.pin.followsClient = true;
-    for (const fragment of watcher.state === 'closed' ? [] : fragments) {
+    for (const fragment of watcher.state.kind === 'closed' ? [] : fragments) {
       sendTimes.sentSlowly(fragment.count);
       if (!(await output.send(large.response(head(fragment === fragments.at(-1)), fragment), watcher.key)))
         return false;
@@ -385,7 +385,7 @@ export class WatchStream {
   private failLarge(watcher: Watcher, error: unknown, output: LongOutput): boolean {
     if (!isDamagedPage(error)) output.fail(error);
     else if (this.endsAtDamage?.() !== true) {
-      if (watcher.state !== 'closed')
+      if (watcher.state.kind !== 'closed')
         this.cancel(watcher.id, watchCancelReason.damaged, this.hub.history.currentRevision + 1);
       return true;
     }
@@ -449,10 +449,7 @@ export class WatchStream {
    */
   private resumeBlocked(count: number): void {
     const { blocked, fullCount } = this;
-    for (const watcher of blocked.values().take(count)) {
-      blocked.delete(watcher);
-      this.hub.unblock(watcher);
-    }
+    for (const watcher of blocked.values().take(count)) this.hub.unblock(watcher);
     if (blocked.size === 0) return;
     this.hub.slices.defer(() => {
       if (this.fullCount === fullCount) this.resumeBlocked(2 * count);
@@ -481,7 +478,7 @@ export class WatchStream {
     for (const watcher of this.watchers.values()) {
       if (!watcher.progressNotify) continue;
       isTimerNeeded = true;
-      const isDue = watcher.isIdle && watcher.state === 'synced' && current >= watcher.startRevision;
+      const isDue = watcher.isIdle && watcher.state.kind === 'synced' && current >= watcher.startRevision;
       watcher.isIdle = true;
       if (isDue && !this.isFull && !this.hub.isMarkingUnsynced) this.control(current, watcher.id, {});
     }

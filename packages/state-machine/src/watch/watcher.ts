@@ -25,27 +25,30 @@ export interface WatcherStream {
   sendCompacted(watcher: Watcher, compactRevision: number): void;
 }
 
-/**
- * A watcher has one of these states:
- * - `synced`: it receives each revision when it is written. `subscription` is its entry in the hub's index.
- * - `waiting`: it is unsynced and waits for a scan of the history.
- * - `scanning`: it is unsynced and belongs to a group of a scan.
- * - `blocked`: it is unsynced, because the buffer of its stream was full. It resumes when the buffer drains.
- * - `refused`: it is new and its start is compacted. It waits for its cancellation.
- * - `compacted`: it is canceled, because its next revision is compacted. It keeps its id until the client cancels it.
- * - `closed`: it is removed.
- */
-export type WatcherState = 'synced' | 'waiting' | 'scanning' | 'blocked' | 'refused' | 'compacted' | 'closed';
-
-/** Describes the group of a watcher in state `scanning`. */
-interface WatcherGroup {
-  /** Identifies the scan of the group. */
-  readonly scan: object;
-  /** Removes the watcher from the group and its scan. The caller must set its new state. */
-  remove(watcher: Watcher): void;
+/** Describes the group in which a scan of the history serves a watcher. */
+export interface WatcherGroup {
+  readonly watchers: Watcher[];
+  /** Removes the group from its scan, after its last watcher has left. */
+  close(): void;
 }
 
-/** Represents one watch of a stream. Only the hub and its catch-up change the state. */
+export type WatcherState =
+  /** The watcher receives each revision when it is written. */
+  | { readonly kind: 'synced'; readonly subscription: Subscription<Watcher> }
+  /** The watcher waits for a scan of the history. A new watcher waits for its first scan. */
+  | { readonly kind: 'waiting'; readonly isNew: boolean }
+  /** The group has the watcher's next revision. */
+  | { readonly kind: 'scanning'; readonly group: WatcherGroup }
+  /** The stream was full. If `lacksEvent` is false, it is unknown whether the next revision has an event. */
+  | { readonly kind: 'blocked'; readonly lacksEvent: boolean }
+  /** The watcher is new, its start is compacted, and it waits for its cancellation. */
+  | { readonly kind: 'refused' }
+  /** The member has canceled the watcher. The watcher keeps its id until the client cancels it too. */
+  | { readonly kind: 'canceled' }
+  /** The watcher belongs to no stream. */
+  | { readonly kind: 'closed' };
+
+/** Represents one watch of a stream. */
 export class Watcher implements ListItem {
   readonly stream: WatcherStream;
   readonly id: WatchId;
@@ -58,27 +61,15 @@ export class Watcher implements ListItem {
   /** Holds the revision that the client requested. 0 means from now on. */
   readonly startRevision: number;
 
-  state: WatcherState = 'closed';
-  /**
-   * The watcher has received everything before this revision. In state `scanning`, the group has the current value
-   * instead.
-   */
+  /** Only `WatcherStates` changes the state. */
+  state: WatcherState = { kind: 'closed' };
+  /** The watcher has received everything before this revision. */
   nextRevision: number;
-  /**
-   * In state `blocked`, it tells that {@link nextRevision} has an event for this watcher. Otherwise that is unknown.
-   */
-  lacksEvent = false;
-  /** It is true while a watcher that has started in the past waits for its first scan. */
-  isNew = false;
-  /** In state `waiting`, it tells that the watcher has waited for the end of another scan. */
-  hasWaited = false;
   /** Counts the responses that its stream holds for this watcher. */
   heldResponses = 0;
   /** The stream holds the events up to this revision while its output is full, because a compaction deletes them. */
   rescuedRevision = 0;
   listIndex = -1;
-  subscription: Subscription<Watcher> | undefined = undefined;
-  group: WatcherGroup | undefined = undefined;
   /** It is true when the watcher has received no events since the last progress tick. */
   isIdle = true;
 

@@ -30,15 +30,13 @@ test('a saved snapshot durably replaces a longer file, and counts only with the 
   assert.equal(newest?.metadata.index, 5);
 });
 
-test('a received database is durable after each step, and a missing one is damage', async () => {
+test('a received database is durable, and a missing one is damage', async () => {
   const { disk, store } = await newStore();
   assert.equal(await store.saveDatabase(5, chunksOf('new', ' one')), 7);
   assert.deepEqual(disk.openPaths, []);
   disk.losePower();
-  await store.installDatabase(5, '/snap/db');
-  disk.losePower();
-  assert.deepEqual([await disk.list('/snap'), await disk.text('/snap/db')], [['db'], 'new one']);
-  await assert.rejects(store.requireDatabase(5), (error) => findDamage(error)?.place === 'snapshot');
+  assert.equal(await disk.text(await store.requireDatabase(5)), 'new one');
+  await assert.rejects(store.requireDatabase(6), (error) => findDamage(error)?.place === 'snapshot');
 });
 
 test('a failed transfer closes and removes its file, and warns only if the file stays', async () => {

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import {
   type CrashMode,
   hasCode,
-  hexFromBytes,
   MemoryDisk,
   noMetrics,
   SeededRandom,
@@ -37,7 +36,7 @@ async function* chunksOf(...texts: string[]): AsyncGenerator<Uint8Array> {
 
 test('a snapshot file has the bytes that etcd 3.4.23 writes', () => {
   const bytes = encodeSnapshotFile(snapshotAt(6216, 2, 'tree'));
-  const hex = hexFromBytes(bytes);
+  const hex = bytes.toHex();
   assert.match(hex, /^08([0-9a-f]{2})+121c0a04747265651214/);
   assert.ok(hex.endsWith('12140a0d08c092ff90fbe1f09bc401280010c8301802'), hex);
   const again = decodeSnapshotFile(bytes);
@@ -117,7 +116,7 @@ test('a file that cannot be removed does not stop the removal of the others', as
   assert.deepEqual(await store.purge(1), names.slice(0, 1));
 });
 
-test('a received database is stored once and replaces the old one; old and temporary files are removed', async () => {
+test('a received database is stored once; old and temporary files are removed', async () => {
   const { disk, store } = await start();
   const database = await disk.open(`${directory}/db`, { write: true, create: true });
   await database.close();
@@ -127,13 +126,12 @@ test('a received database is stored once and replaces the old one; old and tempo
   assert.deepEqual(await disk.list(directory), ['0000000000000010.snap.db', '0000000000000020.snap.db', 'db']);
   assert.deepEqual(await store.names(), []);
   assert.deepEqual(await store.removeDatabasesBefore(32), ['0000000000000010.snap.db']);
-  await store.installDatabase(32, `${directory}/db`);
-  assert.equal(utf8FromBytes(await disk.readFile(`${directory}/db`)), 'second');
-  await assert.rejects(store.installDatabase(32, `${directory}/db`), (error) => hasCode(error, 'snap/no-database'));
+  assert.equal(utf8FromBytes(await disk.readFile(await store.requireDatabase(32))), 'second');
+  await assert.rejects(store.requireDatabase(16), (error) => hasCode(error, 'snap/no-database'));
   for (const name of ['tmp123', 'db.tmp.7'])
     await (await disk.open(`${directory}/${name}`, { write: true, create: true })).close();
   assert.deepEqual(await store.removeLeftovers(), ['db.tmp.7', 'tmp123']);
-  assert.deepEqual(await disk.list(directory), ['db']);
+  assert.deepEqual(await disk.list(directory), ['0000000000000020.snap.db', 'db']);
 });
 
 test('a failed save leaves no file', async () => {

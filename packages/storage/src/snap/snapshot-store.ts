@@ -195,16 +195,6 @@ export class SnapshotStore {
     return path;
   }
 
-  /**
-   * Replaces `databaseFile` with the database that was received with the snapshot of this index.
-   * @deprecated Use the option `replacement` of `openBackend`, which locks the file first.
-   * @throws CodedError snap/no-database
-   */
-  async installDatabase(index: number, databaseFile: string): Promise<void> {
-    await this.deps.disk.rename(await this.requireDatabase(index), databaseFile);
-    await this.deps.disk.syncDirectory(this.directory);
-  }
-
   /** Removes received databases of snapshots before `index`, which will never be applied. @returns their names. */
   async removeDatabasesBefore(index: number): Promise<string[]> {
     const names = (await this.deps.disk.list(this.directory)).filter(

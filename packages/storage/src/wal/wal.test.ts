@@ -1,15 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type Disk,
-  equalBytes,
-  hasCode,
-  hexFromBytes,
-  latin1FromBytes,
-  MemoryDisk,
-  SeededRandom,
-  utf8ToBytes,
-} from '@quorate/base';
+import { type Disk, equalBytes, hasCode, latin1FromBytes, MemoryDisk, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { decodeWalMetadata, encodeWalMetadata } from './raft-codec.ts';
 import { readWal, repairWal, validSnapshotEntries, verifyWal, walExists } from './read-wal.ts';
 import { newDisk } from './testing/new-disk.ts';
@@ -62,7 +53,7 @@ test('a new log has the bytes that etcd 3.4.23 writes', async () => {
   const bytes = await disk.readFile(first);
   assert.equal(bytes.length, 64_000_000);
   assert.equal(
-    hexFromBytes(bytes.subarray(0, 88)),
+    bytes.subarray(0, 88).toHex(),
     [
       '0400000000000084' + '08041000' + '00000000',
       '1f00000000000081' + '080110b0ec96b3071a15' + '08c092ff90fbe1f09bc40110ccce93bd9593d08018' + '00',
@@ -114,7 +105,7 @@ test('a new segment has its name and its first records, and a finished one is cu
   const finished = await disk.readFile(first);
   assert.ok(finished.length > 8192 && finished.length % 8 === 0);
   const second = await disk.readFile(`${directory}/0000000000000001-0000000000000015.wal`);
-  assert.equal(hexFromBytes(second.subarray(8, 11)), '080410');
+  assert.equal(second.subarray(8, 11).toHex(), '080410');
   await assert.rejects(Wal.open(deps, options), { code: 'wal/locked' });
   await wal.close();
   for (const name of await disk.list(directory)) assert.ok(!name.endsWith('.tmp'), name);

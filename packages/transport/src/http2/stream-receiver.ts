@@ -131,7 +131,7 @@ export class StreamReceiver<S extends Http2Stream> {
 
   /** Returns since when the peer has sent nothing although one of its messages is incomplete, or Infinity. */
   stalledSinceMs(): number {
-    return [...this.connection.streams.values()].some(isAwaited) ? this.progressMs : Number.POSITIVE_INFINITY;
+    return this.connection.streams.values().some(isAwaited) ? this.progressMs : Number.POSITIVE_INFINITY;
   }
 
   /** Extends the window of a stream whose data was processed. */

@@ -4,7 +4,7 @@ import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { ByteCounters } from '../server/byte-counters.ts';
-import { type CallBudget, whenAvailable } from '../server/call-budget.ts';
+import type { CallBudget } from '../server/call-budget.ts';
 import type { Call, CallMeter } from '../server/calls.ts';
 import { metered } from '../server/metered.ts';
 import type { Route } from '../server/route.ts';
@@ -71,14 +71,6 @@ export abstract class LocalCall implements Call, DeadlineEntry {
   onCancel(callback: () => void): void {
     if (this.cancelled) callback();
     else if (!this.finished) this.cancelCallback = callback;
-  }
-
-  whenRoom(callback: () => void): void {
-    whenAvailable(this.budget, callback);
-  }
-
-  hold(bytes: number): void {
-    this.budget?.reserve(bytes);
   }
 
   fail(code: number, message: string): void {

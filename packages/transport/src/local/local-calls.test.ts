@@ -137,11 +137,11 @@ describe('a local unary call', () => {
   test('passes the use of its budget to the budget of its caller', () => {
     const { server, unary, note } = start();
     void unary({
-      room: { whenRoom: (callback) => [note('wait'), callback()], hold: (bytes) => note(`hold ${bytes}`) },
+      budget: { whenAvailable: (callback) => [note('wait'), callback()], reserve: (bytes) => note(`hold ${bytes}`) },
     });
     server.exchange();
-    server.held.hold(7);
-    server.held.whenRoom(() => note('continue'));
+    server.held.budget?.reserve(7);
+    server.held.budget?.whenAvailable(() => note('continue'));
     assert.deepEqual(server.exchange(), ['hold 7', 'wait', 'continue']);
   });
 });
@@ -154,14 +154,14 @@ describe('a local stream', () => {
     caller.write(utf8ToBytes('abc'));
     caller.end();
     assert.deepEqual(server.exchange(), ['received', 'Watch message abc', 'leave', 'Watch end']);
-    const results = [watch.write(utf8ToBytes('a')), watch.writeChunks([zeros(30)]), watch.hasRoom()];
+    const results = [watch.write(utf8ToBytes('a')), watch.writeChunks([zeros(30)]), watch.hasCapacity()];
     assert.deepEqual(
       [results, watch.queuedBytes, watch.writeSource?.(new CountedSource(1))],
       [[true, false, false], 31, false],
     );
     watch.end();
     watch.end();
-    assert.deepEqual([watch.write(zeros(30)), watch.hasRoom()], [true, true]);
+    assert.deepEqual([watch.write(zeros(30)), watch.hasCapacity()], [true, true]);
     assert.deepEqual(
       server.exchange().filter((event) => event !== 'Watch drain'),
       [...['sent 1', 'sent 30', 'observed 0 0 ms', 'ended 0'], ...['caller a', 'caller 30 bytes', 'caller end 0']],

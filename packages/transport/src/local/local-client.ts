@@ -4,7 +4,7 @@ import { emptyMetadata, Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import { HeaderField } from '../hpack/header-field.ts';
 import type { Peer } from '../http2/byte-stream.ts';
-import { type CallBudget, fromReleasedBudget, type ReleasedBudget } from '../server/call-budget.ts';
+import type { CallBudget } from '../server/call-budget.ts';
 import type { Call } from '../server/calls.ts';
 import type { Route, RouteTable } from '../server/route.ts';
 import type { Cancellation } from './cancellation.ts';
@@ -30,8 +30,6 @@ export interface LocalUnaryOptions extends LocalCallOptions {
   readonly budget?: CallBudget | undefined;
   /** Receives a long response as a source. The call returns no bytes then, when the caller has closed the source. */
   readonly onSource?: (source: ByteSource) => void;
-  /** @deprecated Use `budget`. */
-  readonly room?: ReleasedBudget | undefined;
 }
 
 const noOptions: LocalUnaryOptions = {};
@@ -71,8 +69,8 @@ export class LocalClient {
           reject(error);
         },
       });
-      const { cancellation, peer, parent, budget, room } = options;
-      call.budget = budget ?? (room && fromReleasedBudget(room));
+      const { cancellation, peer, parent, budget } = options;
+      call.budget = budget;
       if (peer !== undefined) call.peer = peer;
       call.parent = parent;
       call.onSource = options.onSource;

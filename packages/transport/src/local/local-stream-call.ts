@@ -63,10 +63,6 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
     return this.finished || this.responses.hasCapacity();
   }
 
-  hasRoom(): boolean {
-    return this.hasCapacity();
-  }
-
   /** A local caller does not get headers. */
   sendHeaders(): void {}
 

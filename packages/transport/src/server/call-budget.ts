@@ -1,7 +1,5 @@
 /** Limits the response bytes that a connection buffers for its calls. */
 export interface CallBudget {
-  /** @deprecated It has no effect. */
-  readonly sizeFactor?: number;
   /**
    * Calls `callback` when the connection has capacity for another large response, or for more of one. This happens at
    * once, unless the connection buffers too much. It also happens if the call is cancelled meanwhile, so that the
@@ -38,20 +36,4 @@ export function whenCapacity(budget: CallBudget | undefined, restBytes?: number)
   return new Promise((resolve) => {
     resume = resolve;
   });
-}
-
-/** The names of the first release for the methods of a {@link CallBudget}. Programs call and implement them. */
-export interface ReleasedBudget {
-  /** @deprecated Use `budget.whenAvailable`. */
-  whenRoom(callback: () => void): void;
-  /** @deprecated Use `budget.reserve`. */
-  hold(bytes: number): void;
-}
-
-/** Returns the budget that a program has passed under the released names. */
-export function fromReleasedBudget(released: ReleasedBudget): CallBudget {
-  return {
-    whenAvailable: (callback) => released.whenRoom(callback),
-    reserve: (bytes) => released.hold(bytes),
-  };
 }

@@ -179,7 +179,7 @@ test('an observed stream call behaves like its inner call, and reports the size 
   call.resume();
   assert.deepEqual(server.exchange(), ['observed a', 'a', 'end']);
   const results = [call.write(zeros(1)), call.writeShared(zeros(1), zeros(2)), call.writeChunks([zeros(2), zeros(3)])];
-  assert.deepEqual([results, call.hasRoom(), call.queuedBytes], [[true, true, false], false, 24]);
+  assert.deepEqual([results, call.hasCapacity(), call.queuedBytes], [[true, true, false], false, 24]);
   assert.equal(call.writeSource(new CountedSource(7)), true);
   assert.deepEqual(server.exchange(windowUpdate(1, 100)), ['drain', 'DATA 1 24', 'DATA 1 5', 'DATA 1 7']);
   call.end();
@@ -191,12 +191,12 @@ test('the released names of the budget reserve and wait, also through an observe
   server.begin([], unaryRequest(1, '/t.T/Hold'), unaryRequest(3, '/t.T/Hold'));
   const [first, second] = server.pending.map((call) => new ObservedUnaryCall(call, () => {}));
   assert.equal(whenCapacity(second?.budget), undefined);
-  first?.hold(11);
-  second?.whenRoom(() => server.events.push('observed'));
-  server.held.whenRoom(() => server.events.push('inner'));
+  first?.budget?.reserve(11);
+  second?.budget?.whenAvailable(() => server.events.push('observed'));
+  server.held.budget?.whenAvailable(() => server.events.push('inner'));
   const capacity = whenCapacity(second?.budget);
   assert.deepEqual([server.exchange(), capacity instanceof Promise], [[], true]);
-  first?.hold(0);
+  first?.budget?.reserve(0);
   assert.deepEqual(server.exchange(), ['observed', 'inner']);
   await capacity;
 });

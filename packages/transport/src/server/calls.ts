@@ -2,10 +2,10 @@ import type { ByteSource, Refusals } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Unprocessed } from '../grpc/unprocessed.ts';
 import type { Peer } from '../http2/byte-stream.ts';
-import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { CallBudget } from './call-budget.ts';
 
 /** The common part of unary and stream calls. */
-export interface Call extends ReleasedBudget {
+export interface Call {
   /** `/package.Service/Method`. */
   readonly path: string;
   readonly metadata: Metadata;
@@ -96,8 +96,6 @@ export interface StreamCall extends Call {
   writeSource?(source: ByteSource): boolean;
   /** Returns what `write` would return now. If it is false, the callback of `onDrain` runs later. */
   hasCapacity(): boolean;
-  /** @deprecated Use {@link hasCapacity}. */
-  hasRoom(): boolean;
   /** Sends the response headers now instead of with the first message. */
   sendHeaders(): void;
   /** Ends the call with status 0, after all written messages. */

@@ -1,6 +1,6 @@
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Peer } from '../http2/byte-stream.ts';
-import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { CallBudget } from './call-budget.ts';
 
 /** An HTTP/2 request that is not gRPC. Its body arrives in parts, and is dropped if there is no callback for it. */
 export interface HttpRequest {
@@ -22,7 +22,7 @@ export interface HttpRequest {
 }
 
 /** The response to an HTTP request. After its end, and after a cancellation, all methods do nothing. */
-export interface HttpResponse extends ReleasedBudget {
+export interface HttpResponse {
   /**
    * Sends a whole response and adds `content-length`. The names are lower case. The transport owns the body from then
    * on.

@@ -1,7 +1,7 @@
 import type { ByteSource, Refusals } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { Unprocessed } from '../grpc/unprocessed.ts';
-import { type CallBudget, whenAvailable } from './call-budget.ts';
+import type { CallBudget } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
 
 export interface CallEnd {
@@ -67,14 +67,6 @@ abstract class ObservedCall<C extends Call> implements Call {
   onCancel(callback: () => void): void {
     if (this.inner.cancelled) callback();
     else this.cancelCallback = callback;
-  }
-
-  whenRoom(callback: () => void): void {
-    whenAvailable(this.budget, callback);
-  }
-
-  hold(bytes: number): void {
-    this.budget?.reserve(bytes);
   }
 
   fail(code: number, message: string, unprocessed?: Unprocessed): void {
@@ -184,10 +176,6 @@ export class ObservedStreamCall extends ObservedCall<StreamCall> implements Stre
 
   hasCapacity(): boolean {
     return this.inner.hasCapacity();
-  }
-
-  hasRoom(): boolean {
-    return this.hasCapacity();
   }
 
   get queuedBytes(): number {

@@ -259,7 +259,7 @@ describe('unread streams', () => {
     fill(calls);
     for (let i = 0; i < 19; i++) harness.feed(frame(FrameType.rstStream, 0, 2 * i + 1, word(8)));
     const last = calls[19] as StreamCall;
-    assert.ok(last.hasRoom());
+    assert.ok(last.hasCapacity());
     assert.ok(last.write(new Uint8Array(responseBytes)), 'the queues are below the limit');
   });
 });

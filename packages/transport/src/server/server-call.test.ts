@@ -124,7 +124,7 @@ describe('a unary call', () => {
       held.reply(zeros(1), 0, 1);
       held.replyChunks([zeros(1)]);
       held.fail(3, 'again');
-      held.hold(100);
+      held.budget?.reserve(100);
       assert.deepEqual([held.replySource?.(source), source.closes, server.server.responseMemory.bytes], [true, 1, 0]);
       assert.deepEqual(server.exchange(), expected);
       let isNotified = false;
@@ -159,7 +159,7 @@ describe('a unary call', () => {
   test('gives up its request and its reservation when it responds with a source', () => {
     const server = new RecordedServer().begin(noWindow, openCall(1, '/t.T/Hold'), data(1, textMessage('abc')));
     server.exchange(lastData(1, zeros(0)));
-    server.held.hold(100);
+    server.held.budget?.reserve(100);
     const { requestMemory, responseMemory } = server.server;
     assert.deepEqual([requestMemory.bytes, responseMemory.bytes], [3, 100]);
     assert.equal(server.held.replySource?.(new CountedSource(10)), true);
@@ -205,14 +205,14 @@ describe('a unary call', () => {
       );
       const first = server.held;
       server.exchange(...[3, 5, 7, 9].map((id) => openGzip('Hold', id)));
-      first.hold(10);
+      first.budget?.reserve(10);
       assert.deepEqual(server.exchange(lastData(3, message(zeros(30)))), ['Hold request 30 bytes']);
-      first.hold(11);
+      first.budget?.reserve(11);
       assert.deepEqual(server.exchange(lastData(5, request), lastData(7, request)), []);
       assert.deepEqual(server.exchange(lastData(9, request)), ['refusal unread-responses', 'RST 9 refusedStream']);
       assert.deepEqual(server.exchange(openGzip('Hold', 11)), ['refusal open-calls', 'RST 11 refusedStream']);
       assert.deepEqual(server.exchange(cancel(5)), []);
-      first.hold(10);
+      first.budget?.reserve(10);
       assert.deepEqual(server.exchange(), ['Hold request 30 bytes']);
     }
   });
@@ -232,8 +232,8 @@ test('a call that compresses asks for a whole message only if both memory limits
           openGzip(method, 3),
           lastData(3, zeros(5)),
         );
-        server.pending[0]?.hold(30);
-        (method === 'Hold' ? server.held : server.watch).hold(10);
+        server.pending[0]?.budget?.reserve(30);
+        (method === 'Hold' ? server.held : server.watch).budget?.reserve(10);
         const source = new CountedSource(length);
         const isTaken = method === 'Hold' ? server.held.replySource?.(source) : server.watch.writeSource?.(source);
         assert.deepEqual([isTaken, server.server.responseMemory.bytes], length === 70 ? [false, 100] : [true, 40]);
@@ -260,7 +260,7 @@ describe('a stream call', () => {
       watch.write(zeros(1));
       watch.sendHeaders();
       watch.end();
-      assert.deepEqual([write(watch, zeros(50)), watch.hasRoom()], [true, true]);
+      assert.deepEqual([write(watch, zeros(50)), watch.hasCapacity()], [true, true]);
       watch.fail(3, 'late');
       assert.deepEqual(server.exchange(lastData(1, textMessage('a')), windowUpdate(1, 100)), [
         'HEADERS 1 grpc',
@@ -292,7 +292,7 @@ describe('a stream call', () => {
     for (const write of writers) {
       const server = start({ streamHighWaterBytes: 20 }, noWindow);
       const { watch } = server;
-      assert.deepEqual([write(watch, zeros(15)), write(watch, zeros(1)), watch.hasRoom()], [true, false, false]);
+      assert.deepEqual([write(watch, zeros(15)), write(watch, zeros(1)), watch.hasCapacity()], [true, false, false]);
       assert.deepEqual(server.exchange(windowUpdate(1, 15)), ['HEADERS 1 grpc', 'DATA 1 15']);
       assert.deepEqual(server.exchange(windowUpdate(1, 1)), ['Watch drain', 'DATA 1 1']);
     }
@@ -331,7 +331,7 @@ describe('a stream call', () => {
   test('delivers no further message after its handler has ended it', () => {
     const server = start();
     server.watch.onMessage((bytes) => server.watch.fail(3, shown(bytes)));
-    server.watch.hold(1);
+    server.watch.budget?.reserve(1);
     assert.deepEqual(server.exchange(lastData(1, concatBytes([textMessage('a'), textMessage('b', 2)]))), [
       status(3, 'a'),
     ]);
@@ -377,7 +377,7 @@ describe('a stream call', () => {
     assert.deepEqual([results, watch.queuedBytes, jobs.length], [[true, true, false], 5, 1]);
     assert.deepEqual(finish(), [gzipHeaders, 'DATA 1 7']);
     assert.deepEqual(finish(), ['Watch drain', 'DATA 1 7']);
-    watch.hold(9);
+    watch.budget?.reserve(9);
     watch.fail(5, 'gone');
     for (const write of [...writers, writeSource]) assert.equal(write(watch, zeros(9)), true);
     watch.end();
@@ -389,7 +389,7 @@ describe('a stream call', () => {
     for (const isCancelled of [false, true]) {
       const { server, finish } = startGzip({ limits: { answerBytesMax: 5 } }, openGzip('Watch'));
       const source = new CountedSource(10);
-      server.watch.hold(1);
+      server.watch.budget?.reserve(1);
       server.watch.write(zeros(1));
       assert.equal(server.watch.writeSource?.(source), true);
       server.exchange(...(isCancelled ? [cancel(1)] : []));

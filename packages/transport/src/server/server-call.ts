@@ -10,7 +10,7 @@ import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
 import { sentMessageBytesMax } from '../http2/stream-sender.ts';
 import type { ByteCounters } from './byte-counters.ts';
-import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { CallBudget } from './call-budget.ts';
 import type { CallMeter } from './calls.ts';
 import type { ConnectionMemory } from './connection-memory.ts';
 import type { EndedCalls } from './ended-calls.ts';
@@ -33,7 +33,7 @@ export interface CallConnection extends Http2Connection<ServerCall> {
 }
 
 /** A call of a client: a stream with its headers, its deadline and its cancellation. */
-export abstract class ServerCall extends Http2Stream implements DeadlineEntry, CallBudget, ReleasedBudget {
+export abstract class ServerCall extends Http2Stream implements DeadlineEntry, CallBudget {
   readonly connection: CallConnection;
   readonly head: RequestHead;
   readonly startedMs: number;
@@ -125,14 +125,6 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     if (this.finished) return;
     this.usesBudget = true;
     this.connection.budget.reserve(this, bytes);
-  }
-
-  whenRoom(callback: () => void): void {
-    this.whenAvailable(callback);
-  }
-
-  hold(bytes: number): void {
-    this.reserve(bytes);
   }
 
   fail(code: number, message: string, unprocessed?: Unprocessed): void {

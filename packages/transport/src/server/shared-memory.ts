@@ -315,8 +315,7 @@ export class SharedMemory {
 /** Lets the long requests of a connection ask for memory one by one. The account of the connection counts the bytes. */
 export function admissionTo(memory: SharedMemory, holder: MemoryHolder): SharedAdmission {
   const name = holder.address.replace(/:\d+$/, '');
-  const entry = memory.hosts.get(name) ?? { host: new PeerHost(), connections: 0 };
-  memory.hosts.set(name, entry);
+  const entry = memory.hosts.getOrInsertComputed(name, () => ({ host: new PeerHost(), connections: 0 }));
   entry.connections++;
   return {
     get isTight() {

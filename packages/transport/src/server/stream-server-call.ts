@@ -53,10 +53,6 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.endCallback = callback;
   }
 
-  hasRoom(): boolean {
-    return this.hasCapacity();
-  }
-
   sendHeaders(): void {
     if (this.finished || this.headersSent) return;
     this.headersSent = true;

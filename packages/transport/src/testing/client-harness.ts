@@ -80,8 +80,7 @@ export class ClientHarness {
   exchange(...frames: readonly Uint8Array[]): string[] {
     const stream = this.last;
     if (frames.length > 0) stream.feed(concatBytes(frames));
-    const log = this.logs.get(stream) ?? new FrameLog(stream);
-    this.logs.set(stream, log);
+    const log = this.logs.getOrInsertComputed(stream, () => new FrameLog(stream));
     this.clock.settle();
     return [...this.results.splice(0), ...log.take()];
   }

@@ -1,7 +1,7 @@
 import fs from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
-import { attempt, encodingOf, messageOf } from '@quorate/base';
+import { attempt, messageOf, textFromFile } from '@quorate/base';
 import type { StoreSettings } from '../../backup-store.ts';
 import { targetError } from './store-error.ts';
 
@@ -43,7 +43,7 @@ export async function readProfile(env: Env): Promise<AwsProfile> {
 
 export async function readTextFile(file: string): Promise<string> {
   const bytes = await fs.readFile(file);
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
+  return textFromFile(bytes);
 }
 
 async function readSections(env: Env, variableName: string, defaultName: string) {

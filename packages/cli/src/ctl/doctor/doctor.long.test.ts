@@ -88,7 +88,6 @@ test('the member with other data is named', async (t) => {
     startQuorate({
       disk,
       dataDir: 'data',
-      sharesProcess: true,
       peerUrls: peerUrls.slice(i, i + 1),
       flags: { name: `m${i}`, 'initial-cluster': cluster, 'heartbeat-interval': 20, 'election-timeout': 500 },
     });

@@ -46,10 +46,9 @@ export function verdict(answers: readonly Status[], failed: readonly string[] = 
 
 /** Tells which program runs at each endpoint. The column `version` cannot, because Quorate reports one of etcd. */
 export function programsLine(answers: readonly Answer<InstanceStatus>[]): string {
-  const members = answers.map(({ endpoint, response: { release, instance, version } }) => ({
+  const members = answers.map(({ endpoint, response: { release, version } }) => ({
     name: endpoint,
-    // A preview build reports only the instance id.
-    program: release === undefined && instance === '' ? etcdText(version) : quorateText(release),
+    program: release === undefined ? etcdText(version) : quorateText(release),
   }));
   return programsSentence(members);
 }

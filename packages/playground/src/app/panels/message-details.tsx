@@ -1,5 +1,4 @@
 import { useComputed } from '@preact/signals';
-import { hexFromBytes } from '@quorate/base';
 import { Facts } from '@quorate/dashboard/parts';
 import { type Entry, type Message, MessageType, messageTypeName } from '@quorate/raft';
 import { delayMs } from '../../cluster/flights.ts';
@@ -31,9 +30,9 @@ function fieldsOf(message: Message) {
     commit: commit || undefined,
     reject: reject && 'true',
     rejectHint: rejectHint || undefined,
-    entries: isRead ? `the id of the read, ${hexFromBytes((entries[0] as Entry).data)}` : describeEntries(entries),
+    entries: isRead ? `the id of the read, ${((entries[0] as Entry).data).toHex()}` : describeEntries(entries),
     snapshot: snapshot && `index ${snapshot.metadata.index}, term ${snapshot.metadata.term}`,
-    context: hexFromBytes(context) || undefined,
+    context: context.toHex() || undefined,
   };
 }
 

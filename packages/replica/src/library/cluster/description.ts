@@ -17,7 +17,6 @@ export interface Description extends Address {
   readonly members: readonly Member[];
   /** The members that have opened a session. */
   readonly served: readonly string[];
-  /** Preview builds tell none of the following. */
   readonly position?: number;
   /** The commands at the end of the log of a node without a leader. The cluster may have acknowledged them. */
   readonly unconfirmed?: number;

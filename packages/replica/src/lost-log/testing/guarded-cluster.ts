@@ -156,7 +156,7 @@ export class GuardedCluster {
   }
 
   listAt(url: string, requester: bigint): ListedMember[] | undefined {
-    const member = [...this.members.values()].find(({ id }) => urlOf(id) === url && this.areConnected(id, requester));
+    const member = this.members.values().find(({ id }) => urlOf(id) === url && this.areConnected(id, requester));
     return this.servesLists ? member?.members() : undefined;
   }
 

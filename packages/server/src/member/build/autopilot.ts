@@ -33,15 +33,19 @@ function pilotedMember(context: PartContext, { changes, instanceMonitor, compare
 
 /** Returns undefined unless the member compacts at its quota without the autopilot. */
 export function makeQuotaKeeper(context: PartContext, parts: Parts): QuotaKeeper | undefined {
+  const { clock, logger, metrics, peerClient, joinToken, onFatal } = context;
   const { quota, indexMemory: index, historySize: history } = parts;
   if (!context.config.compactsAtQuota || history === undefined) return undefined;
   const member = pilotedMember(context, parts);
-  return new QuotaKeeper({ ...context, member, quota, index, history }, context.config);
+  return new QuotaKeeper(
+    { clock, logger, metrics, peerClient, joinToken, onFatal, member, quota, index, history },
+    context.config,
+  );
 }
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(context: PartContext, parts: Parts): Autopilot | undefined {
-  const { config, replica } = context;
+  const { config, replica, clock, logger, metrics, peerClient, joinToken, onFatal } = context;
   if (config.autopilot === undefined) return undefined;
   const { quota, historySize, changes, indexMemory } = parts;
   const member = pilotedMember(context, parts);
@@ -66,5 +70,15 @@ export function makeAutopilot(context: PartContext, parts: Parts): Autopilot | u
   const connect = ({ id, peerUrls }: MemberInfo) => replica.network.setPeer(id, peerUrls);
   const address =
     advertisedUrls.length > 0 ? { processId: nextUint64(context.random), advertisedUrls, update, connect } : undefined;
-  return new Autopilot({ ...context, member, quota, index: indexMemory, history: historySize, address }, options);
+  return new Autopilot(
+    {
+      ...{ clock, logger, metrics, peerClient, joinToken, onFatal },
+      member,
+      quota,
+      index: indexMemory,
+      history: historySize,
+      address,
+    },
+    options,
+  );
 }

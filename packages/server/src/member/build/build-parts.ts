@@ -1,7 +1,7 @@
 import type { MemberPart } from '../../contracts/member-part.ts';
 import { PeerRequestHandler } from '../peer-request-handler.ts';
 import { buildCluster, type ClusterParts } from './cluster.ts';
-import { contextOf, type OpenedMember, type PartContext } from './part-context.ts';
+import { contextOf, type LoadedMember, type PartContext } from './part-context.ts';
 import { buildReplication, type ReplicationParts } from './replication.ts';
 import { buildRequests, type RequestParts } from './requests.ts';
 import { buildUpkeep, type UpkeepParts } from './upkeep.ts';
@@ -12,7 +12,7 @@ export interface MemberParts extends ReplicationParts, ClusterParts, RequestPart
 }
 
 /** Builds a member in five stages. Each stage uses only the finished parts of the stages before it. */
-export function buildParts(opened: OpenedMember): MemberParts {
+export function buildParts(opened: LoadedMember): MemberParts {
   // 1. Raft, its log, and the state machine that applies the entries.
   const replication = buildReplication(opened);
   const context = contextOf(opened, replication.replica, () => replication.machine.appliedIndex);
@@ -58,8 +58,9 @@ export function inLifecycleOrder(parts: MemberParts): MemberPart[] {
 
 function connectPeers(parts: Omit<MemberParts, 'peerRequestHandler'>): PeerRequestHandler {
   const { context, policy, releases, leases, changes, access, autopilot, peers, copyCheck } = parts;
+  const { replica, state, disk, space, clock, logger, memberId, clusterId, raftStorage } = context;
   const handler = new PeerRequestHandler({
-    ...context,
+    ...{ replica, state, disk, space, clock, logger, memberId, clusterId, raftStorage },
     ...{ policy, releases, leases, changes, access, autopilot },
     snapshots: context.storage.snapshots,
     storageVersion: () => parts.versions.storageVersion,

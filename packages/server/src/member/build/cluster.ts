@@ -30,13 +30,31 @@ export type ClusterParts = Readonly<ReturnType<typeof buildCluster>>;
  * Builds the parts that know the other members: their addresses, their releases, their settings and their histories.
  */
 export function buildCluster(context: PartContext, { snapshotter, policy }: ReplicationParts) {
-  const { config, storage, instance, replica, memberId, cluster, firstPeers } = context;
+  const { config, storage, instance, replica, memberId, cluster, firstPeers, clock, logger, peerClient } = context;
+  const { metrics, appliedIndex, sha1, backend, proposals, reads, clusterId, auth } = context;
   const activeSince = (id: bigint) => replica.network.activeSince(id);
-  const releases = new MemberReleases({ ...context, activeSince }, versionPollTimeoutMs(config));
-  const settings = new SettingsMonitor({ ...context, activeSince, settings: ownSettings(context, config) }, config);
+  const releases = new MemberReleases(
+    { clock, logger, peerClient, memberId, cluster, activeSince },
+    versionPollTimeoutMs(config),
+  );
+  const settings = new SettingsMonitor(
+    {
+      ...{ clock, logger, metrics, peerClient, memberId, cluster },
+      activeSince,
+      settings: ownSettings(context, config),
+    },
+    config,
+  );
   const peers = new ClusterPeers(context);
   const matchOf = (id: bigint) => replica.matchOf(id);
-  const changes = new MembershipChanges({ ...context, network: { activeSince }, matchOf }, config);
+  const changes = new MembershipChanges(
+    {
+      ...{ replica, appliedIndex, clock, logger, metrics, peerClient, sha1, memberId, cluster },
+      network: { activeSince },
+      matchOf,
+    },
+    config,
+  );
 
   const history = historyOf(context);
   const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
@@ -47,7 +65,7 @@ export function buildCluster(context: PartContext, { snapshotter, policy }: Repl
 
   const versions = new ClusterVersions(
     {
-      ...context,
+      ...{ backend, proposals, reads, appliedIndex, clock, logger, peerClient, memberId, clusterId, cluster },
       snapshotter,
       isLeader: () => replica.isLeader,
       firstCandidate: () => instance.firstCandidate(),
@@ -56,21 +74,23 @@ export function buildCluster(context: PartContext, { snapshotter, policy }: Repl
     },
     config,
   );
-  const divergences = new DivergenceReports({ ...context, releases, caughtUp: versions.published });
+  const divergences = new DivergenceReports({ logger, metrics, cluster, releases, caughtUp: versions.published });
   for (const [index, divergence] of storage.doubtfulEntries ?? []) divergences.entryDiverged(divergence, index);
   return {
     ...{ releases, settings, peers, changes, compare, lostLogGuard, versions, divergences },
-    ...buildIdentity(history, versions),
-    oldEntries: new OldEntries({ ...context, snapshotter, canSave: (index) => policy.canSave(index) }),
-    invalidTexts: new InvalidTextEntries({ ...context, snapshotter }),
+    ...buildIdentity(context, history, versions),
+    oldEntries: new OldEntries({ auth, cluster, snapshotter, canSave: (index) => policy.canSave(index) }),
+    invalidTexts: new InvalidTextEntries({ auth, snapshotter }),
   };
 }
 
 /** Returns the member as the comparisons of histories see it. */
 function historyOf(context: PartContext) {
-  const { state, replica, raftStorage, appliedIndex } = context;
+  const { state, replica, raftStorage, appliedIndex, memberId, clusterId, cluster, instance, firstPeers } = context;
+  const { clock, random, logger, metrics, peerClient, onFatal } = context;
   return {
-    ...context,
+    ...{ clock, random, logger, metrics, peerClient, onFatal },
+    ...{ memberId, clusterId, cluster, instance, firstPeers, raftStorage },
     // After a start the database is ahead of the entries that raft has replayed.
     appliedIndex: () => Math.max(appliedIndex(), state.backend.consistentIndex),
     replayedIndex: appliedIndex,
@@ -82,8 +102,8 @@ function historyOf(context: PartContext) {
 }
 
 /** Builds the parts that exchange the instance id with other members, and that find a copy of this member. */
-function buildIdentity(member: ReturnType<typeof historyOf>, versions: ClusterVersions) {
-  const { config, instance, replica, raftStorage } = member;
+function buildIdentity(context: PartContext, member: ReturnType<typeof historyOf>, versions: ClusterVersions) {
+  const { config, instance, replica, raftStorage } = context;
   const instanceMonitor = new InstanceMonitor(
     {
       ...member,
@@ -121,11 +141,11 @@ function initialAuthOf(context: PartContext): PublisherDeps['prepare'] {
   const { config, instance, replica, store, initialRootPassword: rootPassword } = context;
   if (rootPassword === undefined) return undefined;
   const ownUrls = config.initialCluster.get(config.name) ?? [];
+  const { logger, auth, cluster, proposals, passwords, memberId } = context;
   const deps = {
-    ...context,
-    rootPassword,
+    ...{ logger, auth, cluster, proposals, passwords, memberId, rootPassword },
     catchUp: () => readBarrier(replica),
-    isFounder: context.memberId === makeMemberId(context.sha1, ownUrls, config.initialClusterToken),
+    isFounder: memberId === makeMemberId(context.sha1, ownUrls, config.initialClusterToken),
     isRestored: () => ['restored', 'forced'].includes(instance.current.origin),
     hasKeys: () => store().currentRevision > 1,
   };

@@ -14,7 +14,7 @@ import { predictRepair } from './predict-repair.ts';
 const hashedBytesPerMsMin = 10_000;
 
 export function makeDamageMonitor(context: PartContext, moveLeader: (to: bigint) => Promise<boolean>): DamageMonitor {
-  const { clock, disk, metrics, config, state, replica, memberId, directory } = context;
+  const { clock, disk, metrics, config, state, replica, memberId, directory, store, serving, logger } = context;
   const others = () => replica.configuration.voters.filter((id) => id !== memberId);
   let isMoving = false;
   const avoidLeadership = (avoids: boolean) => {
@@ -42,7 +42,7 @@ export function makeDamageMonitor(context: PartContext, moveLeader: (to: bigint)
   mendedPagesCounter(metrics).add(0);
   return new DamageMonitor(
     {
-      ...context,
+      ...{ store, serving, clock, logger, metrics },
       mayRestart,
       predictRepair: (restoreBits, stopped) => predictRepair(context, hasIntactMajority, restoreBits, stopped),
       hasWorkingMajority,
@@ -58,12 +58,15 @@ export function makeDamageMonitor(context: PartContext, moveLeader: (to: bigint)
 const listAlarms = etcdserverpb.AlarmRequest.encode(etcdserverpb.AlarmRequest.create({}));
 
 export function makeScrubber(context: PartContext, snapshotter: Snapshotter): Scrubber {
-  const { config, replica, directory } = context;
+  const { config, replica, directory, backend, disk, clock, logger, metrics, wal } = context;
   const leaveLogBehind = async () => {
     // The first record after damage cannot be checked, and the snapshot must follow an intact entry.
     await proposeRequest(replica, RequestField.alarm, listAlarms);
     snapshotter.force();
     await proposeRequest(replica, RequestField.alarm, listAlarms);
   };
-  return new Scrubber({ ...context, layout: directory.layout, leaveLogBehind }, config.scrubIntervalMs ?? 0);
+  return new Scrubber(
+    { backend, disk, clock, logger, metrics, wal, layout: directory.layout, leaveLogBehind },
+    config.scrubIntervalMs ?? 0,
+  );
 }

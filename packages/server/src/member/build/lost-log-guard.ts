@@ -9,7 +9,8 @@ const listed = (member: MemberInfo): ListedMember => ({ ...member, hasServed: ha
 
 /** Creates a guard that uses etcd's member lists, and so works beside Go members. */
 export function makeLostLogGuard(context: PartContext, describeMembers: () => Promise<string>): LostLogGuard {
-  const { peerClient, config, storage, instance, notify, replica, clusterId, cluster } = context;
+  const { peerClient, config, storage, instance, notify, replica, clusterId, cluster, clock, logger } = context;
+  const { onFatal, memberId, raftStorage } = context;
   const { logStatus, logStatusFile } = storage;
   const isRestored = storage.found === 'restored' && logStatus.kind === 'complete' && cluster.members.length > 1;
   /**
@@ -24,7 +25,7 @@ export function makeLostLogGuard(context: PartContext, describeMembers: () => Pr
   };
   return new LostLogGuard(
     {
-      ...context,
+      ...{ replica, clock, logger, onFatal, memberId, raftStorage },
       logStatus: isRestored ? { kind: 'restored' } : logStatus,
       logStatusFile,
       members: () => cluster.members.map(listed),

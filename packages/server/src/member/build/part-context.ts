@@ -11,7 +11,7 @@ import type { MemberReplica } from '../../replica/member-replica.ts';
 import type { MemberState } from '../member-state.ts';
 
 /** The environment of a member, and the files and the state that `Member.open` has loaded. */
-export interface OpenedMember extends PartDeps {
+export interface LoadedMember extends PartDeps {
   readonly config: MemberConfig & { readonly requestTimeoutMs: number };
   readonly budget: MemoryBudget;
   readonly storage: MemberStorage;
@@ -32,7 +32,7 @@ export interface OpenedMember extends PartDeps {
  * says which of them the part reads.
  */
 export interface PartContext
-  extends OpenedMember,
+  extends LoadedMember,
     Pick<MemberStorage, 'memberId' | 'clusterId' | 'cluster' | 'firstPeers' | 'raftStorage' | 'wal' | 'directory'> {
   readonly auth: AuthStore;
   readonly alarms: AlarmStore;
@@ -46,7 +46,7 @@ export interface PartContext
   readonly appliedIndex: () => number;
 }
 
-export function contextOf(opened: OpenedMember, replica: MemberReplica, appliedIndex: () => number): PartContext {
+export function contextOf(opened: LoadedMember, replica: MemberReplica, appliedIndex: () => number): PartContext {
   const { storage, state } = opened;
   const { memberId, clusterId, cluster, firstPeers, raftStorage, wal, directory } = storage;
   const { auth, alarms, lessor } = state;

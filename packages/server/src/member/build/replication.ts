@@ -22,7 +22,7 @@ import { observeStateMachine } from '../../replica/observed-state-machine.ts';
 import { RequestField } from '../../replica/proposals.ts';
 import { DatabaseSnapshots } from '../database-snapshots.ts';
 import { MemberStateMachine } from '../member-state-machine.ts';
-import type { OpenedMember } from './part-context.ts';
+import type { LoadedMember } from './part-context.ts';
 
 export type ReplicationParts = Readonly<ReturnType<typeof buildReplication>>;
 
@@ -30,7 +30,7 @@ const compactEveryBytesMax = 1024 * 1024;
 const purgeEveryMs = 30_000;
 
 /** Builds Raft, its log and the state machine, and the replica that drives them. */
-export function buildReplication(opened: OpenedMember) {
+export function buildReplication(opened: LoadedMember) {
   const { clock, logger, config, storage, state, budget, notify } = opened;
   const slow = new SlowRequests(opened, config);
   const store = () => state.store;
@@ -82,7 +82,8 @@ export function buildReplication(opened: OpenedMember) {
   return { slow, historySize, quota, node, machine, policy, snapshotter, spilled, replica };
 }
 
-function replicaOptionsOf({ config, budget, windowBytesMin }: OpenedMember) {
+function replicaOptionsOf({ config, budget }: LoadedMember) {
+  const windowBytesMin = config.tuning?.windowBytesMin;
   return {
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
@@ -105,7 +106,7 @@ function replicaOptionsOf({ config, budget, windowBytesMin }: OpenedMember) {
   };
 }
 
-function makeSnapshotter(opened: OpenedMember, node: RawNode, policy: DatabaseSnapshots): Snapshotter {
+function makeSnapshotter(opened: LoadedMember, node: RawNode, policy: DatabaseSnapshots): Snapshotter {
   const { config, storage, budget } = opened;
   const { wal, snapshots, raftStorage, skipped } = storage;
   return new Snapshotter(
@@ -113,9 +114,9 @@ function makeSnapshotter(opened: OpenedMember, node: RawNode, policy: DatabaseSn
     {
       walsMax: config.walsMax,
       snapshotsMax: config.snapshotsMax,
-      compactEveryEntries: opened.compactEveryEntries,
+      compactEveryEntries: config.tuning?.compactEveryEntries,
       compactEveryBytes: Math.min(compactEveryBytesMax, budget.logBytes / 4),
-      purgeEveryMs: opened.purgeEveryMs ?? purgeEveryMs,
+      purgeEveryMs: config.tuning?.purgeEveryMs ?? purgeEveryMs,
       skippedBytes: skipped?.bytes,
     },
     skipped?.snapshotIndex ?? storage.snapshot.index,
@@ -123,7 +124,7 @@ function makeSnapshotter(opened: OpenedMember, node: RawNode, policy: DatabaseSn
 }
 
 /** Creates the raft node of a member, from the bootstrap entries of a new cluster or from the member's own log. */
-function makeNode({ random, logger, config, storage, budget }: OpenedMember, raftStorage: Storage): RawNode {
+function makeNode({ random, logger, config, storage, budget }: LoadedMember, raftStorage: Storage): RawNode {
   const { memberId, bootstrap } = storage;
   const { electionMs, heartbeatMs, preVote } = config;
   const logsDebug = config.logLevel === 'debug';
@@ -146,7 +147,7 @@ function restoreConfState(node: RawNode, { voters, learners }: ConfState): void 
     node.applyConfChange(createConfChange({ type: ConfChangeType.AddLearnerNode, nodeId }));
 }
 
-function makeApplier(opened: OpenedMember, quota: Quota, proposer: MemberProposer): Applier {
+function makeApplier(opened: LoadedMember, quota: Quota, proposer: MemberProposer): Applier {
   const { clock, logger, storage, state, instance, notify } = opened;
   const { cluster } = state;
   const membership = {

@@ -1,4 +1,4 @@
-import { hexFromBytes, utf8ToBytes } from '@quorate/base';
+import { utf8ToBytes } from '@quorate/base';
 import { type LeaseCheckpoint, LeaseExpiry, memberIdText, WatchHub } from '@quorate/state-machine';
 import { Access } from '../../auth/access.ts';
 import type { MemberPart } from '../../contracts/member-part.ts';
@@ -30,7 +30,7 @@ export type RequestParts = Readonly<ReturnType<typeof buildRequests>>;
 /** Builds the parts that serve the calls of clients. */
 export function buildRequests(context: PartContext, replication: ReplicationParts, cluster: ClusterParts) {
   const { releases } = cluster;
-  const { clusterId, memberId, serving, alarms, budget } = context;
+  const { clusterId, memberId, serving, alarms, budget, auth, proposals, clock, random, logger } = context;
   const streams = new OpenStreams();
   const header = new HeaderBytes(clusterId, memberId, () => replication.machine.appliedTerm);
   const watches = buildWatches(context, header);
@@ -41,7 +41,10 @@ export function buildRequests(context: PartContext, replication: ReplicationPart
     ...{ streams, header, access, ...watches, ...writes },
     ...buildLeases(context, releases, writes.compatibility),
     load: buildLoad(context, { ...replication, ...cluster }, access, streams),
-    remover: new KeyRemover({ ...context, releases, mayWrite }, { bytesMax: budget.waiterBytes }),
+    remover: new KeyRemover(
+      { auth, proposals, clock, random, logger, releases, mayWrite },
+      { bytesMax: budget.waiterBytes },
+    ),
   };
 }
 
@@ -55,7 +58,7 @@ function buildWatches(context: PartContext, header: HeaderBytes) {
       revisionBytesMax: budget.streamBytes,
       heldBytesMax: budget.heldEventBytes,
       watcherBytesMax: budget.watchBytes,
-      ...context.watchLimits,
+      ...config.tuning?.watchLimits,
     },
   );
   state.store.setObserver(hub);
@@ -70,13 +73,17 @@ function buildWatches(context: PartContext, header: HeaderBytes) {
 }
 
 function buildAccess(context: PartContext): Access {
+  const { auth, reads, appliedIndex, logger, tokens } = context;
   const fingerprint = (token: string) => {
     const digest = context.sha256();
     digest.update(utf8ToBytes(token));
-    return hexFromBytes(digest.finish()).slice(0, 12);
+    return digest.finish().toHex().slice(0, 12);
   };
   const committedIndex = () => context.replica.committedIndex;
-  return new Access({ ...context, committedIndex, fingerprint }, context.config.clientTls);
+  return new Access(
+    { auth, reads, appliedIndex, logger, tokens, committedIndex, fingerprint },
+    context.config.clientTls,
+  );
 }
 
 /** Builds the checks of a write, and the pipeline that runs them. */
@@ -86,14 +93,15 @@ function buildWrites(
   { releases, settings }: ClusterParts,
   access: Access,
 ) {
-  const { config, budget, state, replica, alarms, wal } = context;
+  const { config, budget, state, replica, alarms, wal, proposals, logger, memberId, auth, reads, cluster } = context;
+  const { lessor, store, metrics, space, clock, serving } = context;
   const noSpace = new NoSpaceAlarm({
-    ...{ ...context, quota },
+    ...{ alarms, proposals, logger, memberId, quota },
     isJoining: () => config.autopilot !== undefined && context.cluster.member(context.memberId)?.isLearner !== false,
   });
-  const compatibility = new CompatibilityCheck({ ...context, releases });
+  const compatibility = new CompatibilityCheck({ auth, alarms, reads, logger, cluster, releases });
   const indexMemory = new IndexMemory(
-    { ...context, history: historySize, voterLimits: () => settings.voterLimits },
+    { lessor, store, logger, metrics, history: historySize, voterLimits: () => settings.voterLimits },
     budget,
   );
   state.voterQuotaBytes = () => settings.voterLimits?.quotaBytes ?? 0;
@@ -105,7 +113,7 @@ function buildWrites(
   const fitsIntoLog = (bytes: number) => wal.allocatedBytes >= bytes + sparedLogBytes && state.backend.isFull !== true;
   const capacity = new CapacityCheck(
     {
-      ...context,
+      ...{ space, clock, logger },
       memory: indexMemory,
       // During the alarm, writes fail at once.
       waitsForQuota: () => state.store.compactor.delaysWrites && !alarms.hasNoSpace,
@@ -114,22 +122,46 @@ function buildWrites(
     budget,
   );
   const limits = config.writeLimits && new WriteLimits(context, config.writeLimits);
-  const writes = new WritePipeline({ ...context, quota, noSpace, access, compatibility, capacity, limits });
+  const writes = new WritePipeline({
+    ...{ auth, store, replica, proposals, budget, serving },
+    quota,
+    noSpace,
+    access,
+    compatibility,
+    capacity,
+    limits,
+  });
   return { noSpace, compatibility, indexMemory, capacity, limits, writes };
 }
 
 function buildLeases(context: PartContext, releases: ClusterParts['releases'], compatibility: CompatibilityCheck) {
-  const { config, metrics, proposals, spans, auth } = context;
+  const { config, metrics, proposals, spans, auth, lessor, clock, logger, replica, peerClient, memberId } = context;
+  const { cluster, appliedIndex } = context;
   const expired = metrics.counter('etcd_debugging_server_lease_expired_total', 'The total number of expired leases.');
   const revoke = (ids: readonly bigint[]) =>
     revokeLeases({ proposals, expired, spans }, ids, compatibility.revokerOf(auth.rootIdentity));
   const checkpoint = (leases: readonly LeaseCheckpoint[]) => checkpointLeases(proposals, leases);
   const expiry = new LeaseExpiry(
-    { ...context, revoke, ...(config.featureGates.get('LeaseCheckpoint') === true && { checkpoint }) },
+    {
+      ...{ lessor, clock, logger, metrics },
+      revoke,
+      ...(config.featureGates.get('LeaseCheckpoint') === true && { checkpoint }),
+    },
     { retryMs: config.requestTimeoutMs },
   );
-  const handover = new LeaseHandover({ ...context, expiry }, config.electionMs);
-  const leases = new LeaderLeases({ ...context, expiry, releases, whenAdopted: () => handover.whenAdopted() }, config);
+  const handover = new LeaseHandover(
+    { lessor, replica, clock, logger, peerClient, memberId, cluster, expiry },
+    config.electionMs,
+  );
+  const leases = new LeaderLeases(
+    {
+      ...{ lessor, replica, appliedIndex, clock, peerClient, cluster },
+      expiry,
+      releases,
+      whenAdopted: () => handover.whenAdopted(),
+    },
+    config,
+  );
   return { expiry, handover, leases };
 }
 
@@ -140,7 +172,7 @@ function buildLoad(
   access: Access,
   streams: OpenStreams,
 ) {
-  const { config, state, serving, replica } = context;
+  const { config, state, serving, replica, clock, metrics, peerClient, memberId, store, slices } = context;
   const status = (): MemberStatus => ({
     release: quorateVersion,
     leader: replica.leader === 0n ? '' : memberIdText(replica.leader),
@@ -156,10 +188,17 @@ function buildLoad(
     ...(serving.isUnhealthy && { isUnhealthy: true }),
     isCounting: config.countsLoad,
   });
-  const counter = new LoadCounter({ ...context, machine, access, status });
+  const counter = new LoadCounter({ clock, metrics, machine, access, status });
   return {
     counter,
-    cluster: new ClusterLoad({ ...context, counter, settings, releases, members: () => state.cluster.members }),
-    sizes: new SizeScans({ ...context, isStopping: () => streams.isClosed }),
+    cluster: new ClusterLoad({
+      peerClient,
+      memberId,
+      counter,
+      settings,
+      releases,
+      members: () => state.cluster.members,
+    }),
+    sizes: new SizeScans({ store, slices, isStopping: () => streams.isClosed }),
   };
 }

@@ -16,8 +16,15 @@ export type UpkeepParts = Readonly<ReturnType<typeof buildUpkeep>>;
 
 /** Builds the tasks that watch and repair the member, and that move the leadership. */
 export function buildUpkeep(context: PartContext, parts: ReplicationParts & ClusterParts & RequestParts) {
-  const { config, state, space, wal } = context;
-  const maintenance = new Maintenance({ ...context, quota: parts.quota }, config);
+  const { config, state, space, wal, alarms, store, replica, clock, logger, peerClient, spans, memberId } = context;
+  const { clusterId, cluster, backend, appliedIndex, serving, disk, onFatal, directory } = context;
+  const maintenance = new Maintenance(
+    {
+      ...{ alarms, store, replica, clock, logger, peerClient, spans, memberId, clusterId, cluster },
+      quota: parts.quota,
+    },
+    config,
+  );
   const autopilot = makeAutopilot(context, parts);
   const leadership = makeLeadership(context, parts);
   const moveLeader = (to: bigint) => leadership.move(to);
@@ -30,20 +37,32 @@ export function buildUpkeep(context: PartContext, parts: ReplicationParts & Clus
     quotaKeeper: makeQuotaKeeper(context, parts),
     speed: makeSpeedMonitor(context, leadership, autopilot),
     stalls: new StallMonitor(
-      { ...context, streams: parts.streams, moveLeader, isDiskFull: () => space.isFull },
+      {
+        ...{ backend, replica, appliedIndex, serving, clock, logger },
+        streams: parts.streams,
+        moveLeader,
+        isDiskFull: () => space.isFull,
+      },
       config,
     ),
     damage: makeDamageMonitor(context, moveLeader),
     scrubber: makeScrubber(context, parts.snapshotter),
-    directoryMonitor: new DirectoryMonitor({ ...context, isDatabaseLost: () => state.backend.isFileLost?.() }),
+    directoryMonitor: new DirectoryMonitor({
+      disk,
+      clock,
+      onFatal,
+      wal,
+      directory,
+      isDatabaseLost: () => state.backend.isFileLost?.(),
+    }),
   };
 }
 
 function makeLeadership(context: PartContext, { peers, streams, expiry, releases }: ClusterParts & RequestParts) {
-  const { replica, cluster } = context;
+  const { replica, cluster, clock, logger, memberId } = context;
   return new Leadership(
     {
-      ...{ ...context, peers, streams, expiry, releases },
+      ...{ clock, logger, memberId, peers, streams, expiry, releases },
       quorumReturnedMs: () => replica.quorumReturnedMs,
       startTransfer: (to) => replica.transferLeadership(to),
       advanceTicks: (ticks) => replica.advanceTicks(ticks),
@@ -60,9 +79,10 @@ function makeLeadership(context: PartContext, { peers, streams, expiry, releases
 
 /** Every member measures. Only a leader with the autopilot transfers the leadership. */
 function makeSpeedMonitor(context: PartContext, leadership: Leadership, autopilot: Autopilot | undefined) {
+  const { replica, clock, logger, metrics, peerClient, memberId } = context;
   return new SpeedMonitor(
     {
-      ...context,
+      ...{ replica, clock, logger, metrics, peerClient, memberId },
       members: () => context.cluster.members,
       nameOf: memberIdText,
       transfer:

@@ -9,6 +9,7 @@ import { noPeers } from '@quorate/replica/core';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { SimpleTokens } from '../../auth/simple-tokens.ts';
 import { makeConfig } from '../../config/config.ts';
+import type { MemberTuning } from '../../config/member-tuning.ts';
 import { parseArguments } from '../../config/parse.ts';
 import type { MemberDeps } from '../../contracts/member-deps.ts';
 import {
@@ -26,6 +27,7 @@ export interface TimedSettings {
   readonly size?: number;
   readonly flags?: readonly string[];
   readonly deps?: Partial<MemberDeps>;
+  readonly tuning?: MemberTuning;
   /** The members take each other for this release of etcd. */
   readonly release?: string;
 }
@@ -193,7 +195,6 @@ export class TimedCluster {
       tokens: new SimpleTokens({ clock, random }, 300_000),
       logger: node.logger,
       metrics: node.metrics,
-      walShape: { segmentBytes: 256 * 1024, preallocation: 'sparse' },
       connect: () => ({
         ...noPeers,
         send: (messages) => {
@@ -210,7 +211,11 @@ export class TimedCluster {
       joinToken: { sign: () => 'signed', verify: (_, signature) => signature === 'signed' },
       ...settings.deps,
     };
-    node.member = await openPilotedMember(deps, config).finally(() => {
+    const tuning: MemberTuning = {
+      walShape: { segmentBytes: 256 * 1024, preallocation: 'sparse' },
+      ...settings.tuning,
+    };
+    node.member = await openPilotedMember(deps, { ...config, tuning }).finally(() => {
       node.waiting = undefined;
     });
     node.serve();

@@ -15,8 +15,8 @@ const [snap, wal] = ['/data/member/snap', '/data/member/wal'];
 const flags = ['--data-dir=/data', '--heartbeat-interval=10', '--election-timeout=50'];
 
 function open(disk: MemoryDisk, ...more: string[]): Promise<Member> {
-  const deps = { ...memberDeps(disk), walShape: { segmentBytes: 64 * 1024 } };
-  return Member.open(deps, makeConfig(parseArguments([...flags, ...more])));
+  const tuning = { walShape: { segmentBytes: 64 * 1024 } };
+  return Member.open(memberDeps(disk), { ...makeConfig(parseArguments([...flags, ...more])), tuning });
 }
 
 async function usedDisk(): Promise<MemoryDisk> {

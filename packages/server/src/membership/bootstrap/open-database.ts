@@ -7,10 +7,7 @@ import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.t
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps, PartDeps } from '../../contracts/member-deps.ts';
 
-export type DatabaseDeps = Pick<
-  MemberDeps,
-  'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep' | 'shrinkSlackBytes' | 'caches'
-> &
+export type DatabaseDeps = Pick<MemberDeps, 'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep'> &
   Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
 
 const urgentIntervalMs = 100;
@@ -63,12 +60,9 @@ export async function restoreFlippedBits(
 }
 
 /** Makes a database save its checksums, and keep older checkpoints. */
-export function protectDatabase(
-  { checkpointAgeMs = checkpointAgeMsDefault }: Pick<MemberDeps, 'checkpointAgeMs'>,
-  config: MemberConfig,
-  backend: Backend,
-): void {
-  backend.protection?.start({ ageMs: checkpointAgeMs, bytesMax: withinQuota(config, keptBytesMax) });
+export function protectDatabase(config: MemberConfig, backend: Backend): void {
+  const ageMs = config.tuning?.checkpointAgeMs ?? checkpointAgeMsDefault;
+  backend.protection?.start({ ageMs, bytesMax: withinQuota(config, keptBytesMax) });
 }
 
 /**
@@ -120,7 +114,7 @@ export async function openDatabase(
   const memory = memoryBudgetOf(config);
   const backend = await openBackend(deps, path, {
     ...file,
-    cacheBytesMax: (deps.caches ?? memory).pageCacheBytes,
+    cacheBytesMax: (config.tuning?.caches ?? memory).pageCacheBytes,
     pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
     // A salvage must know whether authentication is on and who the members are, even if the log is lost.
@@ -133,7 +127,7 @@ export async function openDatabase(
     onMended: reportMended(deps, path),
     // The plan of the repair decides when to do that.
     restoresBits: false,
-    shrinkSlackBytes: deps.shrinkSlackBytes,
+    shrinkSlackBytes: config.tuning?.shrinkSlackBytes,
     onFatal: deps.onFatal,
     onProgress: (share) => deps.onStartStep?.('opening the database', share),
   });

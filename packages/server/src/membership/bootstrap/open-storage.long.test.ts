@@ -224,8 +224,9 @@ test('a member changes no file of the directory that has replaced its own, and i
     const listOther = (root: string) => Promise.all(['wal', 'snap'].map((name) => disk.list(`${root}/member/${name}`)));
     const before = await listOther('/other');
     const errors: unknown[] = [];
-    const deps = { ...memberDeps(disk), walShape: { segmentBytes }, onFatal: (error: unknown) => errors.push(error) };
-    const member = await Member.open(deps, configOf(`--snapshot-count=${snapshotCount}`));
+    const deps = { ...memberDeps(disk), onFatal: (error: unknown) => errors.push(error) };
+    const config = configOf(`--snapshot-count=${snapshotCount}`);
+    const member = await Member.open(deps, { ...config, tuning: { walShape: { segmentBytes } } });
     await member.start();
     await disk.rename('/data', '/own');
     await disk.rename('/other', '/data');

@@ -41,13 +41,13 @@ class Directory {
   readonly deps = {
     ...memberDeps(this.disk),
     peerClient: this.peers.client,
-    walShape: { segmentBytes: 16 * 1024 },
     logger: { ...silentLogger, warn: (text: string, _?: LogFields) => void this.warnings.push(text) },
   };
 
   /** Opens the files, lets `use` change them, and closes them. */
   async open(flags: string[] = [], use?: (storage: MemberStorage) => Promise<void>, given?: FirstStart) {
-    const config = makeConfig(parseArguments(['--data-dir=/data', ...flags]));
+    const tuning = { walShape: { segmentBytes: 16 * 1024 } };
+    const config = { ...makeConfig(parseArguments(['--data-dir=/data', ...flags])), tuning };
     const storage = await openMemberStorage(this.deps, config, given);
     await use?.(storage);
     for (const file of [storage.skipped?.reader, storage.wal, storage.backend, storage.directory]) await file?.close();

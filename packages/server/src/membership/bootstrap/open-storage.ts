@@ -65,7 +65,7 @@ import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, isNeededForMembership, restoreMembership, type StartPoint } from './start-point.ts';
 
 /** The part of a member's environment that its files need. */
-export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'walShape' | 'sha256'>;
+export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'sha256'>;
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
@@ -140,13 +140,13 @@ interface Files extends Pick<MemberStorage, 'found' | 'join'> {
 
 const notNewer = { checkContent: checkDatabaseVersion };
 
-const walOptionsOf = (deps: StorageDeps, config: MemberConfig, { wal }: DataDirectoryLayout) => ({
+const walOptionsOf = (config: MemberConfig, { wal }: DataDirectoryLayout) => ({
   directory: wal,
   unsafeNoSync: config.unsafeNoFsync,
   marksSyncs: true,
   // Raft never changes the data of an entry.
   sharesEntryData: true,
-  ...deps.walShape,
+  ...config.tuning?.walShape,
 });
 
 /** Creates the files of a member at its first start. */
@@ -171,7 +171,7 @@ async function createStorage(
   await files.logStatusFile.save(logStatus);
   await recordFirstStart(deps.disk, layout, first);
   const metadata = encodeWalMetadata({ nodeId: first.memberId, clusterId: first.clusterId });
-  const wal = opened.add(await Wal.create(deps, walOptionsOf(deps, config, layout), metadata));
+  const wal = opened.add(await Wal.create(deps, walOptionsOf(config, layout), metadata));
   return {
     ...files,
     ...first,
@@ -252,7 +252,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   const readWindow = readWindowOf(config, backend, start);
   const { wal, content, ending } = await Wal.open(
     deps,
-    { ...walOptionsOf(deps, config, layout), checkEnd, readWindow },
+    { ...walOptionsOf(config, layout), checkEnd, readWindow },
     start,
   );
   opened.add(wal);

@@ -30,7 +30,7 @@ async function startWipedFounder(t: TestContext, hasCaughtUp: boolean, ...flags:
     return encodeInstanceMessage({ ...sender, ...progress, standing: 'confirmed' });
   };
   const words = ['--name=m1', '--heartbeat-interval=1', '--election-timeout=10', ...flags];
-  const config = makeConfig(parseArguments(words), { sharesProcess: true });
+  const config = makeConfig(parseArguments(words));
   const founder = await Member.open({ ...memberDeps(disk), logger, peerClient: { ...noPeerClient, instance } }, config);
   let finishWrites = () => {};
   slowLog = new Promise((resolve) => {

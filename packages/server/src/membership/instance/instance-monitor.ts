@@ -211,7 +211,7 @@ export class InstanceMonitor {
     return [...new Set(urls)];
   }
 
-  /** Returns the reports of the members with this cluster id. etcd, preview builds and silent members have none. */
+  /** Returns the reports of the members with this cluster id. etcd and silent members have none. */
   private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
     const { clusterId } = this.deps;
     const samples = catchesUp ? [...this.firstSamples, ...sampleEntries(this.deps)] : [];

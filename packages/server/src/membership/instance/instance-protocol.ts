@@ -34,7 +34,7 @@ export interface InstanceReport extends Introduction {
   readonly revision: number;
   /** The receiver has found that the sender's instance is not the history of its data. */
   readonly objects: boolean;
-  /** The last entry of the receiver's log. Preview builds send neither this field nor the next ones. */
+  /** The last entry of the receiver's log. */
   readonly last?: { readonly index: number; readonly term: number } | undefined;
   /** The receiver's directory had the sender's instance id before it was forced. */
   readonly isSuccessor?: boolean;

@@ -1,4 +1,4 @@
-import { hexFromBytes, utf8ToBytes } from '@quorate/base';
+import { utf8ToBytes } from '@quorate/base';
 import { quotaBytesOf } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
 import type { Secret } from '../../auth/secret.ts';
@@ -58,12 +58,12 @@ function retentionText({ autoCompaction: policy, keepsAllHistory }: MemberConfig
 function writeLimitsSetting({ sha256 }: Deps, { writeLimits }: MemberConfig): Setting {
   if (writeLimits === undefined) return { value: none };
   const lines = writeLimits.map(({ name, scope, mode, max }) =>
-    JSON.stringify([name, 'user' in scope ? scope : hexFromBytes(scope.prefix), mode, max]),
+    JSON.stringify([name, 'user' in scope ? scope : scope.prefix.toHex(), mode, max]),
   );
   const sign = (text: string) => {
     const digest = sha256();
     digest.update(utf8ToBytes([text, ...lines.toSorted()].join('\n')));
-    return hexFromBytes(digest.finish());
+    return digest.finish().toHex();
   };
   return {
     value: `${lines.length} limit${lines.length === 1 ? '' : 's'}`,

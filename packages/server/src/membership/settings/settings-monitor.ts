@@ -106,8 +106,11 @@ export class SettingsMonitor implements MemberPart {
       // A connected member has proved that it belongs to this cluster.
       const connectedMs = member.id === memberId ? undefined : activeSince(member.id);
       if (connectedMs === undefined) continue;
-      const peer = this.peers.get(member.id) ?? { isAsking: false, connectedMs: undefined, values: undefined };
-      this.peers.set(member.id, peer);
+      const peer = this.peers.getOrInsertComputed(member.id, () => ({
+        isAsking: false,
+        connectedMs: undefined,
+        values: undefined,
+      }));
       if (!peer.isAsking && peer.connectedMs !== connectedMs) void this.ask(member, peer, connectedMs);
     }
   }

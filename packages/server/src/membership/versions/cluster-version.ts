@@ -41,9 +41,9 @@ export function decideClusterVersion(
 
 /** Returns whether all members run this minor version. */
 export function allMembersRun(versions: VersionTable, target: string): boolean {
-  return [...versions.values()].every(
-    (version) => version !== undefined && withoutPatch(version.server) === withoutPatch(target),
-  );
+  return versions
+    .values()
+    .every((version) => version !== undefined && withoutPatch(version.server) === withoutPatch(target));
 }
 
 /** Returns the lowest minor version, such as `3.6.0`; undefined when a member has not reported its version. */

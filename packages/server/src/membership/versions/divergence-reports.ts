@@ -53,8 +53,7 @@ export class DivergenceReports implements MemberPart {
     if (!this.hasCaughtUp && this.report(report, this.formerMembers())) return;
     if (this.waiting.size === 0) void this.deps.releases.read().then((members) => this.reportWaiting(members));
     const kind = causes.join(' ');
-    const reports = this.waiting.get(kind) ?? [];
-    this.waiting.set(kind, reports);
+    const reports = this.waiting.getOrInsertComputed(kind, () => []);
     if (reports.length < waitingReportsMax) reports.push(report);
   }
 

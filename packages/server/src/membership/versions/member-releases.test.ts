@@ -28,8 +28,8 @@ function start(...versions: (PeerVersion | undefined)[]) {
   return { setup, connections, releases, asked };
 }
 
-test('a preview build counts as etcd, a disconnected member is not asked, and one that has not started is left out', async () => {
-  const { setup, connections, releases, asked } = start(quorate, { ...quorate, isPreview: true }, etcd, quorate);
+test('a disconnected member is not asked, and one that has not started is left out', async () => {
+  const { setup, connections, releases, asked } = start(quorate, etcd, etcd, quorate);
   connections.delete(5n);
   setup.add(6n);
   assert.deepEqual([await releases.readPrograms(), await asked()], [['quorate', 'etcd', 'etcd', 'unknown'], '2,3,4']);

@@ -24,7 +24,6 @@ export interface MemberRelease {
   has(id: DifferenceId): boolean;
 }
 
-/** A preview build counts as etcd, because it has etcd's rules for leases and locks. */
 type Program = 'quorate' | 'etcd' | 'unknown';
 
 interface Poll {
@@ -106,8 +105,7 @@ export class MemberReleases implements MemberPart {
   private programOf(id: bigint): Program {
     const version = this.polls.get(id)?.version;
     if (version === undefined) return 'unknown';
-    const { isQuorate, isPreview: isPreviewBuild } = version;
-    return isQuorate && !isPreviewBuild ? 'quorate' : 'etcd';
+    return version.isQuorate ? 'quorate' : 'etcd';
   }
 
   private async refresh(isWanted: (id: bigint) => boolean): Promise<void> {

@@ -4,7 +4,7 @@ import { concatBytes, type MemoryDisk, SeededRandom } from '@quorate/base';
 import { type Findings, type Plan, planRecovery } from '@quorate/recovery';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
-import { databasePath, Machine } from '../../testing/machine.ts';
+import { databasePath, Machine, tuning } from '../../testing/machine.ts';
 import { memberDeps } from '../../testing/member-deps.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../member-recovery.ts';
 
@@ -40,12 +40,15 @@ export function recoveryOf(
 ): MemberRecovery {
   const deps = {
     ...memberDeps(machine.disk, new SeededRandom(2)),
-    walShape: { segmentBytes: 32_768, preallocation: 'sparse' },
     probe: async () => 'refused',
     withMembership: assert.fail,
     ...changes,
   };
-  return new MemberRecovery(deps as MemberRecoveryDeps, makeConfig(parseArguments(machine.flags)), options);
+  return new MemberRecovery(
+    deps as MemberRecoveryDeps,
+    { ...makeConfig(parseArguments(machine.flags)), tuning },
+    options,
+  );
 }
 
 export function examine(...given: Parameters<typeof recoveryOf>): Promise<Findings> {

@@ -182,24 +182,23 @@ for (const [method, request] of Object.entries(requests)) {
   });
 }
 
-for (const [program, peers] of Object.entries({ etcd: { isQuorate: false }, 'a preview build': { isPreview: true } }))
-  test(`beside ${program}, a member removes the key of a failed call only for Lock, and only while the key is not first`, async (t) => {
-    const { client, member, waits, release } = await startHeld(t, ['a', 'b'], peers);
-    const fail = async (call: Promise<unknown>) => {
-      await waits();
-      member.streams.memberStalled();
-      await errorOf(call);
-      return client.keys();
-    };
-    assert.deepEqual(await fail(requests.Lock(client, 2n)), ['q/1']);
-    assert.deepEqual(await fail(requests.Campaign(client, 2n)), ['q/1', 'q/2']);
-    const removal = holdRemoval(t, member);
-    const keys = fail(requests.Lock(client, 2n));
-    const { commit } = await removal;
-    await release();
-    await commit();
-    assert.deepEqual(await keys, ['q/2']);
-  });
+test('beside etcd, a member removes the key of a failed call only for Lock, and only while the key is not first', async (t) => {
+  const { client, member, waits, release } = await startHeld(t, ['a', 'b'], { isQuorate: false });
+  const fail = async (call: Promise<unknown>) => {
+    await waits();
+    member.streams.memberStalled();
+    await errorOf(call);
+    return client.keys();
+  };
+  assert.deepEqual(await fail(requests.Lock(client, 2n)), ['q/1']);
+  assert.deepEqual(await fail(requests.Campaign(client, 2n)), ['q/1', 'q/2']);
+  const removal = holdRemoval(t, member);
+  const keys = fail(requests.Lock(client, 2n));
+  const { commit } = await removal;
+  await release();
+  await commit();
+  assert.deepEqual(await keys, ['q/2']);
+});
 
 test('beside etcd, a cancelled Campaign leaves the queue', async (t) => {
   const { client, member, waits } = await startHeld(t, ['a', 'b'], { isQuorate: false });

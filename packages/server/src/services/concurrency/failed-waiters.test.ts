@@ -195,7 +195,7 @@ test('beside etcd the member removes a key once, and only while that key is not 
   await settled(lost.cancel());
   await lostRemoval.lose();
   await clock.advanceAsync(2000);
-  assert.deepEqual([queue(), warnings()], [[1, 2, 3], ['a member runs etcd or a preview build']]);
+  assert.deepEqual([queue(), warnings()], [[1, 2, 3], ['a member runs etcd']]);
   const lateRemoval = hold(false);
   await settled(late.cancel());
   for (const lease of [1, 2]) await release(lease);

@@ -122,7 +122,7 @@ export class KeyRemover implements MemberPart {
         // that cancels its Campaign expects to leave the queue, so that key gets the one attempt that etcd makes too.
         const isFirst = attempt === 1 ? removal.isFirst : undefined;
         const isApplied = isFirst !== undefined && (await this.propose(unless(isFirst, deletionOf(removal))));
-        if (programs.includes('etcd')) return isApplied ? undefined : 'a member runs etcd or a preview build';
+        if (programs.includes('etcd')) return isApplied ? undefined : 'a member runs etcd';
       }
       if (clock.nowMs() >= endMs) return timeoutMs === 0 ? 'too many removals wait' : 'the removal has timed out';
       await this.pause(backoffMs(firstPauseMs, attempt, pauseMsMax));

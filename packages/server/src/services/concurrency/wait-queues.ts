@@ -44,8 +44,7 @@ export class WaitQueues {
   /** Resolves when the queue has no key older than `revision`. @throws GrpcStatusError (as a rejection) */
   async waitForTurn({ calls, cancellation, guard }: WaiterDeps, range: QueueRange, revision: number): Promise<void> {
     const name = latin1FromBytes(range.key);
-    const queue = this.queues.get(name) ?? new WaitQueue(range);
-    this.queues.set(name, queue);
+    const queue = this.queues.getOrInsertComputed(name, () => new WaitQueue(range));
     try {
       await queue.wait({ calls, cancellation, guard, revision, awake: new Deferred() });
     } finally {

@@ -192,16 +192,6 @@ export class ScriptedCall<Request = object, Response = object> implements UnaryC
     return !this.isFull || this.status !== 'open';
   }
 
-  hasRoom(): boolean {
-    return this.hasCapacity();
-  }
-
-  whenRoom(callback: () => void): void {
-    callback();
-  }
-
-  hold(): void {}
-
   note(facts: object): void {
     this.notes.push(facts);
   }

@@ -14,7 +14,7 @@ export async function startInWorker(
   configArguments: WorkerData['configArguments'],
   log: WorkerData['log'],
   { logger, onFatal, signal }: StartOptions,
-): Promise<Omit<RunningMember, 'member'>> {
+): Promise<Omit<RunningMember, 'isLeader'>> {
   signal?.throwIfAborted();
   const counts = new LogCounts();
   const workerData: WorkerData = { configArguments, log, logCounts: counts.memory };

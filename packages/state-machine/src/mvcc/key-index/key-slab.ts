@@ -1,4 +1,4 @@
-import { allocateUnsafe } from '@quorate/base';
+import { allocateUnsafe, compareBytes } from '@quorate/base';
 
 /**
  * Packs the keys into chunks of 1 MiB, which the garbage collector does not scan. One 32-bit number (ref) identifies
@@ -16,6 +16,20 @@ export const unitMask = (1 << unitBits) - 1;
 const sharedBytesMax = 1 << 16;
 /** The sizes of the classes 0 to 32 grow by 8 bytes up to 256. After that they double. */
 const linearClasses = 32;
+
+/** A loop compares up to this length faster than a native call with its two views. */
+const comparedInLoopMax = 128;
+
+/** Compares `length` bytes at a position of each array. */
+function compareAt(a: Uint8Array, aStart: number, b: Uint8Array, bStart: number, length: number): number {
+  if (length > comparedInLoopMax)
+    return compareBytes(a.subarray(aStart, aStart + length), b.subarray(bStart, bStart + length));
+  for (let i = 0; i < length; i++) {
+    const difference = (a[aStart + i] as number) - (b[bStart + i] as number);
+    if (difference !== 0) return difference;
+  }
+  return 0;
+}
 
 function sizeClass(length: number): number {
   if (length <= 256) return length === 0 ? 1 : (length + 7) >>> 3;
@@ -128,14 +142,8 @@ export class KeySlab {
    * with them.
    */
   comparePrefix(ref: number, prefixLength: number, bytes: Uint8Array, start: number, end: number): number {
-    const chunk = this.chunks[ref >>> unitBits] as Uint8Array;
-    const base = (ref & unitMask) << 3;
     const shared = Math.min(prefixLength, end - start);
-    for (let i = 0; i < shared; i++) {
-      const difference = (chunk[base + i] as number) - (bytes[start + i] as number);
-      if (difference !== 0) return difference;
-    }
-    return prefixLength - shared;
+    return compareAt(this.chunkOf(ref), this.positionOf(ref), bytes, start, shared) || prefixLength - shared;
   }
 
   /** Returns the four bytes of the stored key after the prefix, as {@link headOf}. */
@@ -145,12 +153,7 @@ export class KeySlab {
   }
 
   equals(ref: number, length: number, bytes: Uint8Array, start: number, end: number): boolean {
-    if (length !== end - start) return false;
-    const chunk = this.chunks[ref >>> unitBits] as Uint8Array;
-    const base = (ref & unitMask) << 3;
-    // Keys with equal hashes are usually equal, so the direction of the comparison does not matter.
-    for (let i = 0; i < length; i++) if (chunk[base + i] !== bytes[start + i]) return false;
-    return true;
+    return length === end - start && compareAt(this.chunkOf(ref), this.positionOf(ref), bytes, start, length) === 0;
   }
 
   /** Returns the chunk that contains the key. It is valid until the key is released. */

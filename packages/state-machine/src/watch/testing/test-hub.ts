@@ -3,7 +3,7 @@ import { createStore } from '../../mvcc/testing/test-store.ts';
 import { makeHeaderWriter } from '../response-header.ts';
 import { WatchHub } from '../watch-hub.ts';
 import type { WatchHubOptions } from '../watch-hub-options.ts';
-import type { StreamOptions, WatchStream } from '../watch-stream.ts';
+import type { StreamOptions } from '../watch-stream.ts';
 import { Watcher } from '../watcher.ts';
 import { type CreateFields, createRequest, TestOutput } from './watch-response.ts';
 
@@ -26,8 +26,8 @@ export function createHub(options: WatchHubOptions = {}) {
   return { ...fixture, hub, metrics, watch };
 }
 
-/** Returns a watcher that belongs to no stream. */
+/** Returns a watcher that its stream does not know. */
 export function createWatcher(nextRevision: number, { key = 'k', end = '', flags = 0 } = {}): Watcher {
   const options = { flags, fragment: false, progressNotify: false, startRevision: nextRevision, nextRevision };
-  return new Watcher({} as WatchStream, 0, { key, end }, options);
+  return new Watcher(createHub().hub.openStream(new TestOutput()), 0, { key, end }, options);
 }

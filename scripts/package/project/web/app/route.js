@@ -26,7 +26,6 @@ const actions = {
       import('quorate/backup'),
       import('quorate/client'),
       import('quorate/config'),
-      import('quorate/parts'),
       import('quorate/raft'),
       import('quorate/replica'),
       import('quorate/testing'),

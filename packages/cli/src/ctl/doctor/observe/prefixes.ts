@@ -95,8 +95,7 @@ async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: numbe
   const byGroup = new Map<string, Tally>();
   const tallyOf = (group: Group): Tally => {
     const name = `${group.isNumbered} ${group.prefix.toString('latin1')}`;
-    const tally = byGroup.get(name) ?? { ...group, keys: 0, readKeys: 0, readBytes: 0 };
-    byGroup.set(name, tally);
+    const tally = byGroup.getOrInsertComputed(name, () => ({ ...group, keys: 0, readKeys: 0, readBytes: 0 }));
     return tally;
   };
   const own = tallyOf({ prefix: parent, isNumbered: false });
