@@ -81,18 +81,17 @@ export const lockRows: readonly Row[] = [
     },
   },
   {
-    name: 'Observe: new observers that each get five values',
+    name: 'Observe: more values of a leader',
     covers: [Observe.path],
     size: 20,
     async setUp(scene) {
       const { name, proclaim } = await elect(scene);
       return {
         async run(wire) {
-          const observers = times(scene.size, () => wire.open(Observe, [{ name }]));
-          const receive = () => Promise.all(observers.map((observer) => observer.count(1)));
-          await receive();
-          await repeat(4, () => Promise.all([receive(), proclaim(scene.direct)]), 1);
-          for (const observer of observers) observer.close();
+          const observer = wire.open(Observe, [{ name }]);
+          await observer.count(1);
+          await repeat(scene.size, () => Promise.all([observer.count(1), proclaim(scene.direct)]), 1);
+          observer.close();
         },
       };
     },

@@ -27,7 +27,7 @@ const warmUpMs = 300;
 const runsMax = 12;
 /** A second run tells whether a longer stall belongs to the operation, or to a noisy machine. */
 const doubtfulStallMs = 30;
-const runTimeoutMs = 90_000;
+const runTimeoutMs = 60_000;
 const delayResolutionMs = 10;
 const nanosecondsPerMs = 1e6;
 
