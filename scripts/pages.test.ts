@@ -57,7 +57,11 @@ test('the paths in backticks name files and folders that exist', () => {
     [...text.matchAll(/`([a-z][a-z0-9./-]*?)\/?`/g)]
       .map(([, path = '']) => ({ page, path }))
       .filter(({ path }) => !/(?:^|\/)(?:dist\/|results\/|\.)/.test(path))
-      .filter(({ path }) => sourcePath.test(path) || (/architecture|decisions/.test(page) && packagePath.test(path))),
+      .filter(
+        ({ path }) =>
+          sourcePath.test(path) ||
+          (/architecture|code-map|write-checks|decisions/.test(page) && packagePath.test(path)),
+      ),
   );
   assert.ok(named.length > 50);
   assert.deepEqual(

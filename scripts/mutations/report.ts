@@ -6,7 +6,7 @@ import { writeSync } from 'node:fs';
  *
  * - `detected`: a checker, an assertion of the product or a test has failed, or the code loops forever.
  * - `passed`: the mutated code has run, and nothing has failed.
- * - `invalid`: the mutation does not match the build, does not load, or throws in its own text.
+ * - `invalid`: the mutation does not match the source, does not load, or throws in its own text.
  * - `inconclusive`: the run has ended for another reason, such as a crash, a kill or a timeout.
  */
 export type Verdict =

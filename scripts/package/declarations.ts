@@ -55,16 +55,31 @@ export function collectDeclarations(entries: readonly string[], imported: readon
  */
 function importDirectly(line: string, source: string, imported: readonly string[]) {
   const [, keyword, names = '', specifier = ''] =
-    /^(import(?: type)?) \{ (.+) \} from '(@quorate\/.+)';$/.exec(line) ?? [];
+    /^((?:import|export)(?: type)?) \{ (.+) \} from '(@quorate\/.+)';$/.exec(line) ?? [];
   const index = imported.includes(specifier) ? undefined : exportedDeclarations(specifier);
   if (index === undefined) return [line];
-  const exports = [...readFileSync(index, 'utf8').matchAll(/^export (?:type )?\{ (.+?),? \} from '(\..+)';$/gm)];
   return names.split(', ').map((name) => {
-    const plain = name.replace(/^type | as \w+$|,$/g, '');
-    const [, , file] = exports.find(([, list = '']) => list.replaceAll('type ', '').split(', ').includes(plain)) ?? [];
-    const from = file && `./${relative(dirname(source), join(dirname(index), file)).replaceAll(sep, '/')}`;
-    return `${keyword} { ${name} } from '${from ?? specifier}';`;
+    const { path = index, isNamespace = false } = originOf(index, name.replace(/^type | as \w+$|,$/g, '')) ?? {};
+    const from = `./${relative(dirname(source), path)
+      .replaceAll(sep, '/')
+      .replace(/\.d\.ts$/, '.ts')}`;
+    return `${keyword} ${isNamespace ? `* as ${name.split(' ').at(-1)}` : `{ ${name} }`} from '${from}';`;
   });
+}
+
+/** Follows the exports of a declaration file to the file that declares a name. */
+function originOf(file: string, name: string): { path: string; isNamespace: boolean } | undefined {
+  const text = readFileSync(file, 'utf8');
+  if (new RegExp(`^export (?:declare |abstract )*\\w+ ${name}\\b`, 'm').test(text))
+    return { path: file, isNamespace: false };
+  for (const [, list = '', target = ''] of text.matchAll(/^export (?:type )?(.+) from '(\..+)\.ts';$/gm)) {
+    const path = join(dirname(file), `${target}.d.ts`);
+    if (list === `* as ${name}`) return { path, isNamespace: true };
+    const isListed = list.split(/[{},] ?/).some((item) => item.trim().replace('type ', '') === name);
+    const origin = list === '*' || isListed ? originOf(path, name) : undefined;
+    if (origin !== undefined) return origin;
+  }
+  return undefined;
 }
 
 function rewriteImports(source: string, path: string, imported: readonly string[], onImport: (source: string) => void) {

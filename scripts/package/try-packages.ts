@@ -13,7 +13,7 @@ import { tryAwsSdk } from './try-aws-sdk.ts';
 import { tryTutorial } from './tutorial.ts';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
-const installedBytesMax = 28_500_000;
+const installedBytesMax = 27_000_000;
 const clientBytesMax = 2_260_000;
 /** The time of an import varies too much for a limit. It depends on the code, and on the modules of Node.js. */
 const clientImport = {

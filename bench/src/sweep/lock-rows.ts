@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { etcdserverpb, services } from '@quorate/api';
-import { repeat, times } from './repeat.ts';
+import { repeat } from './repeat.ts';
 import { watchCreation } from './requests.ts';
 import type { Operation, Row } from './row.ts';
 import type { Scene } from './scene.ts';

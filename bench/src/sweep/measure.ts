@@ -70,7 +70,6 @@ export function measureScene(stage: Stage, row: Row, options: SceneOptions): Pro
       const measure = () => measureRun(stage, row, operation, via);
       const stall = () => measureStall(stage, row, operation, via);
       let stallMs = 0;
-      // A tool starts anew with each run, so it needs no warm-up.
       if (row.subject !== 'tool' && isLarge && stage.target !== 'etcd') {
         // The last run of the warm-up measures the stall. If a single run is long enough, it is the whole warm-up.
         const first = await stall();
@@ -78,7 +77,10 @@ export function measureScene(stage: Stage, row: Row, options: SceneOptions): Pro
         if (!isWarm) await repeatRuns(measure, warmUpMs, rounds);
         stallMs = (isWarm && first.stallMs <= doubtfulStallMs ? first : await stall()).stallMs;
         if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, (await stall()).stallMs);
-      } else if (row.subject !== 'tool') await measure();
+      } else if (row.subject !== 'tool' || (isLarge && stage.target !== 'etcd')) {
+        // A tool starts anew with each run, but Quorate's tools save their compiled code in the first run.
+        await measure();
+      }
       const runs = await repeatRuns(measure, measuredMs, rounds);
       const peakBytes = Math.max(...runs.map((run) => run.peakBytes));
       costs.set(via, { cpuMs: totalMs(runs) / runs.length, peakBytes, stallMs });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, findDamage } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ConfChangeKind, type MvccStore } from '@quorate/state-machine';
 import { AutopilotClient, type ChangeRequest, encodeMessage } from './protocol.ts';
 import { HistorySize } from './space/history-size.ts';
@@ -246,7 +246,7 @@ test('a failed step stops the member, unless a stop, a new database or a damaged
       if (cause === 'snapshot') current = store;
       throw cause === 'page' ? new CodedError('bbolt/corrupt', 'a page is damaged') : new Error('failed');
     };
-    current = { ...store, whenCompacted } as unknown as MvccStore;
+    current = double<MvccStore>({ ...store, whenCompacted });
     const fixture = follower({ member: { store: () => current } });
     await fixture.advance(1);
     assert.equal(fixture.failures.length, cause === 'bug' ? 1 : 0, cause);
@@ -272,7 +272,7 @@ test('a running autopilot ends the alarms of a removed member', async () => {
     alarmedIds: (name) => (alarms.has(name) ? [8n] : []),
     disarm: async (name) => void alarms.delete(name),
   };
-  await new AutopilotFixture('leader', 1, 0, { member, deps: { quota: { bytes: 100 } as never } }).advance(1);
+  await new AutopilotFixture('leader', 1, 0, { member, deps: { quota: double({ bytes: 100 }) } }).advance(1);
   assert.deepEqual([...alarms], []);
 });
 
@@ -298,12 +298,12 @@ test('a learner that cannot get its promotion serves as a learner, and one that 
 
 test('a running autopilot compacts a database near its quota, and checks its address every two election timeouts', async () => {
   const superseded = { bytes: 50, compactedBytes: 0, revisionLeaving: () => 3 };
-  const full = {
+  const full = double<MvccStore>({
     ...store,
     superseded,
     liveId: () => 0,
     backend: { ...store.backend, sizeInUse: () => 90 },
-  } as unknown as MvccStore;
+  });
   const history = new HistorySize(new ManualClock(), () => full);
   history.settle(0, 0);
   const [compacted, asked] = [[] as number[], [] as string[]];
@@ -311,7 +311,7 @@ test('a running autopilot compacts a database near its quota, and checks its add
   const fixture = new AutopilotFixture('leader', 3, 0, {
     member: { store: () => full, compact: async (revision) => void compacted.push(revision) },
     peerClient: { autopilot: async (url) => void asked.push(url) },
-    deps: { history, address, quota: { bytes: 100 } as never },
+    deps: { history, address, quota: double({ bytes: 100 }) },
   });
   assert.equal(history.samples.length, 1);
   await fixture.advance(0.2);

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { Page } from './page.ts';
 import { PageCache } from './page-cache.ts';
 
 /** Makes a page with the fields that the cache uses. */
 const page = (id: number, size = 4096) =>
-  ({ id, bytes: new Uint8Array(size), wasUsed: false, clockPlace: 0 }) as unknown as Page;
+  double<Page>({ id, bytes: new Uint8Array(size), wasUsed: false, clockPlace: 0 });
 
 function missesOf(cache: PageCache, ids: Iterable<number>): number {
   let misses = 0;

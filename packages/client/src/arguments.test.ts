@@ -26,7 +26,8 @@ test('results have a form in JSON and remain plain objects', async () => {
   assert.deepEqual(structuredClone(entry), entry);
   assert.deepEqual(JSON.parse(JSON.stringify(entry)), { ...entry, lease: String(lease.id) });
   const results = await Promise.all([
-    client.put('json', '2', { lease: String(lease.id) as never, previous: true }),
+    // @ts-expect-error
+    client.put('json', '2', { lease: String(lease.id), previous: true }),
     watch.batches().next(),
     client.cluster.members(),
     client.maintenance.status(),
@@ -54,7 +55,8 @@ test('do and else add operations', async () => {
 test('operators mean what they say', async () => {
   await client.put('operator', '1');
   for (const [operator, expected] of Object.entries({ '>=': '110', '<=': '011', '==': '010', '!==': '101' })) {
-    const conditions = [0, 1, 2].map((version) => compare.version('operator', operator as never, version));
+    // @ts-expect-error
+    const conditions = [0, 1, 2].map((version) => compare.version('operator', operator, version));
     const results = await Promise.all(conditions.map((condition) => client.transaction().if(condition).commit()));
     assert.equal(results.map(({ succeeded }) => Number(succeeded)).join(''), expected, operator);
   }
@@ -118,24 +120,32 @@ test('forEach waits for the promises of another realm', async () => {
 });
 
 test('arguments that would do harm if ignored are rejected', async () => {
-  const ifRevision = { ifRevision: 1 } as never;
-  await assert.rejects(client.delete({ from: 'x', end: 'y' } as never), invalid);
+  const ifRevision = { ifRevision: 1 };
+  // @ts-expect-error
+  await assert.rejects(client.delete({ from: 'x', end: 'y' }), invalid);
   await assert.rejects(client.delete({ prefix: 'x', to: 'xa' }), invalid);
+  // @ts-expect-error
   await assert.rejects(client.delete('harm', ifRevision), invalid);
   for (const transaction of [
+    // @ts-expect-error
     client.transaction().do(op.put('harm', '1', ifRevision)),
-    client.transaction().do([op.get('harm')] as never),
+    // @ts-expect-error
+    client.transaction().do([op.get('harm')]),
     client.transaction().if(compare.value('harm', '>=', '1')),
   ])
     await assert.rejects(transaction.commit(), invalid);
-  await assert.rejects(client.put('harm', '1', { lease: Promise.resolve() as never }), invalid);
-  await assert.rejects(client.auth.grantPermission('role', 'rw' as never, 'harm'), invalid);
+  // @ts-expect-error
+  await assert.rejects(client.put('harm', '1', { lease: Promise.resolve() }), invalid);
+  // @ts-expect-error
+  await assert.rejects(client.auth.grantPermission('role', 'rw', 'harm'), invalid);
   await assert.rejects(client.withValues(json()).put('harm', Promise.resolve(1)), { name: 'InvalidValueError' });
-  assert.throws(() => client.watch('harm', { only: 'puts' as never }), invalid);
+  // @ts-expect-error
+  assert.throws(() => client.watch('harm', { only: 'puts' }), invalid);
 });
 
 test('a wide typed array is written with all its bytes', async () => {
-  await client.withValues(bytes).put('wide', Uint16Array.of(0x6161) as never);
+  // @ts-expect-error
+  await client.withValues(bytes).put('wide', Uint16Array.of(0x6161));
   assert.equal((await client.get('wide'))?.value, 'aa');
 });
 
@@ -152,8 +162,10 @@ test('calls that share a signal add one listener to it, and remove it', async ()
 });
 
 test('an intended open end, a null signal and null credentials are accepted', async () => {
-  await client.delete({ from: 'z' }, { signal: null as never });
-  await cluster.connect({ credentials: null as never, onWarning: assert.fail }).get('z');
+  // @ts-expect-error
+  await client.delete({ from: 'z' }, { signal: null });
+  // @ts-expect-error
+  await cluster.connect({ credentials: null, onWarning: assert.fail }).get('z');
 });
 
 test('the objects that calls return check their options too', async () => {
@@ -167,10 +179,12 @@ test('the objects that calls return check their options too', async () => {
     (options) => lease.revoke(options),
   ];
   for (const call of calls) {
+    // @ts-expect-error
     for (const options of [null, { signal: new AbortController() }, { timeout: 1 }, { timeoutMs: Number.NaN }])
-      await assert.rejects(call(options as never), invalid, String(call));
+      await assert.rejects(call(options), invalid, String(call));
   }
-  await assert.rejects(mirror.waitFor((await client.put('x', '1')) as never), invalid);
+  // @ts-expect-error
+  await assert.rejects(mirror.waitFor(await client.put('x', '1')), invalid);
   assert.deepEqual([leadership.isHeld, lease.isAlive], [true, true]);
 });
 
@@ -179,7 +193,8 @@ test('arguments of a wrong type fail with an error of the client', async () => {
   const calls: ((wrong: never) => unknown)[] = [
     (wrong) => client.transaction().if(wrong).commit(),
     (wrong) => client.transaction().else(wrong).commit(),
-    (wrong) => client.withLock('x', wrong, (() => {}) as never),
+    // @ts-expect-error
+    (wrong) => client.withLock('x', wrong, () => {}),
     (wrong) => client.update('x', wrong),
     (wrong) => client.watch('x').forEach(wrong),
     (wrong) => client.withValues(wrong),
@@ -194,10 +209,12 @@ test('arguments of a wrong type fail with an error of the client', async () => {
     (wrong) => mirror.get(wrong),
   ];
   for (const call of calls) {
+    // @ts-expect-error
     for (const wrong of [undefined, null, {}])
-      await assert.rejects(async () => call(wrong as never), invalid, `${call} with ${wrong}`);
+      await assert.rejects(async () => call(wrong), invalid, `${call} with ${wrong}`);
   }
-  assert.throws(() => json({} as never), invalid);
+  // @ts-expect-error
+  assert.throws(() => json({}), invalid);
   await assert.rejects(client.withValues(json()).put('x', 1n), { name: 'InvalidValueError' });
 });
 

@@ -105,7 +105,8 @@ function* slipsOf(known: object): Generator<object> {
 async function effectOf(call: Call, options: unknown): Promise<string> {
   const store = new ScriptedStore();
   store.put('k', 'old');
-  const outcome = track((async () => void (await call(store.client, options as never)))());
+  // @ts-expect-error
+  const outcome = track((async () => void (await call(store.client, options)))());
   await store.advance();
   if (/^Invalid(?:Request|Value)Error$/.test(outcome.state) && store.exchanges.length === 0) return 'refused';
   const sent = store.exchanges.map(({ name, requests, metadata, timeoutMs }) => [name, requests, metadata, timeoutMs]);
@@ -162,36 +163,55 @@ test('connect refuses each slip in its options, unless it means the default', as
 
 test('a call refuses an argument that makes it wider or weaker than it looks', async () => {
   const openEnd = { from: 'k', to: undefined };
-  const never = undefined as never;
+  const never = undefined;
   const wrongCalls: Call[] = [
     (c) => c.delete(openEnd),
     (c) => commit(c, op.delete(openEnd)),
     (c) => c.atomically((tx) => tx.delete(openEnd)),
     (c) => c.auth.grantPermission('r', 'read', openEnd),
-    (c) => c.delete({ prefix: 'k' }, { limit: 1 } as never),
-    (c) => c.delete({ prefix: 'k' }, { maxModRevision: 1 } as never),
-    (c) => c.delete({ prefix: 'k', limit: 1 } as never),
+    // @ts-expect-error
+    (c) => c.delete({ prefix: 'k' }, { limit: 1 }),
+    // @ts-expect-error
+    (c) => c.delete({ prefix: 'k' }, { maxModRevision: 1 }),
+    // @ts-expect-error
+    (c) => c.delete({ prefix: 'k', limit: 1 }),
+    // @ts-expect-error
     (c) => c.delete({ prefix: never }),
-    (c) => c.count({ from: 'k', end: 'l' } as never),
+    // @ts-expect-error
+    (c) => c.count({ from: 'k', end: 'l' }),
     (c) => c.watch({ prefix: 'k', to: 'l' }),
-    (c) => c.get({ prefix: 'k' } as never),
-    (c) => commit(c, op.get({ prefix: 'k' } as never)),
+    // @ts-expect-error
+    (c) => c.get({ prefix: 'k' }),
+    // @ts-expect-error
+    (c) => commit(c, op.get({ prefix: 'k' })),
     (c) => c.range({ prefix: 'k' }, { limit: -1 }).toArray(),
-    (c) => c.range({ prefix: 'k' }, { order: 'reverse' as never }).toArray(),
-    (c) => c.put('k', '', { ttl: 60 } as never),
+    // @ts-expect-error
+    (c) => c.range({ prefix: 'k' }, { order: 'reverse' }).toArray(),
+    // @ts-expect-error
+    (c) => c.put('k', '', { ttl: 60 }),
     (c) => c.put('k', '', { ttlSeconds: 0 }),
     (c) => c.put('k', '', { ttlSeconds: 60, lease: 1n }),
     (c) => c.put('k', '', { ttlSeconds: 60, keepLease: true }),
-    (c) => c.watch('k', { snapshot: true, fromRevision: 1 } as never),
+    // @ts-expect-error
+    (c) => c.watch('k', { snapshot: true, fromRevision: 1 }),
+    // @ts-expect-error
     (c) => c.grantLease(never),
     (c) => c.grantLease(0),
+    // @ts-expect-error
     (c) => c.compact(never),
+    // @ts-expect-error
     (c) => c.lock(never),
+    // @ts-expect-error
     (c) => c.lead(never, () => {}),
+    // @ts-expect-error
     (c) => c.election(never),
-    (c) => c.tryLock('l', { waitMs: 1000 } as never),
-    (c) => c.auth.addUser('u', null as never),
+    // @ts-expect-error
+    (c) => c.tryLock('l', { waitMs: 1000 }),
+    // @ts-expect-error
+    (c) => c.auth.addUser('u', null),
+    // @ts-expect-error
     (c) => c.auth.changePassword('u', never),
+    // @ts-expect-error
     (c) => c.cluster.remove(never),
     (c) => c.runCoordinator('runs/').shouldRun('k', Number.NaN),
     (c) => c.transaction().do(op.put('k', '')),
@@ -200,7 +220,8 @@ test('a call refuses an argument that makes it wider or weaker than it looks', a
   const rightCalls: Call[] = [
     (c) => c.delete({ from: 'k' }),
     (c) => c.count(openEnd),
-    (c) => c.range({ prefix: 'k' }, { limit: Number.POSITIVE_INFINITY, order: 'desc' as never }).toArray(),
+    // @ts-expect-error
+    (c) => c.range({ prefix: 'k' }, { limit: Number.POSITIVE_INFINITY, order: 'desc' }).toArray(),
     (c) => c.put('k', '', { ttlSeconds: 60, keepLease: false }),
   ];
   for (const call of rightCalls) assert.notEqual(await effectOf(call, undefined), 'refused', String(call));

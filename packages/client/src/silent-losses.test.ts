@@ -87,7 +87,8 @@ test('update stores neither the output of a transform nor a value without its un
   const typed = client.withValues(json(schema));
   const create = () => ({ timeout: 2, retries: 1, owner: 'ann' });
   await typed.updateStored('settings', create);
-  await assert.rejects(typed.updateStored('settings', () => null as never));
+  // @ts-expect-error
+  await assert.rejects(typed.updateStored('settings', () => null));
   const result = await typed.update('settings', (old) => ({ ...(old as Settings), retries: 2 }), { previous: true });
   assert.deepEqual([result.value, result.previous?.value.timeout], [{ timeout: 2000, retries: 2 }, 2000]);
   const slower = typed.update('settings', () => ({ timeout: 3000, retries: 2 }));

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { certificateHeader, certificateUserHeader } from '@quorate/api';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { double } from '@quorate/base/testing';
 import type { Peer } from '@quorate/transport';
 import { cleanPath } from './clean-path.ts';
 import { DebugPages } from './debug-pages.ts';
@@ -28,9 +29,9 @@ const debugSource = {
   profileHeap: async () => `{"heap":${++profiles.heap}}`,
 };
 
-const gateway = {
+const gateway = double<JsonGateway>({
   serve: (request: HttpRequest, response: FakeExchange) => response.send(200, [], `gateway ${request.target}`),
-} as unknown as JsonGateway;
+});
 
 const metricsPageOf = (expose: () => string) =>
   new MetricsPage({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { GrpcStatus, type UnaryCallback } from '@quorate/transport';
 import { EndpointPool, type PooledClient } from './upstream.ts';
 
@@ -13,7 +14,7 @@ function setUp(endpoints: string) {
   const opened: string[] = [];
   const openClient = (endpoint: string) => {
     opened.push(endpoint);
-    return {
+    return double<PooledClient>({
       get isReady() {
         return ready.has(endpoint);
       },
@@ -22,9 +23,12 @@ function setUp(endpoints: string) {
         waiting.push(callback);
         return { abandon: (code: number) => events.push(`(${endpoint} abandoned with ${code})`) };
       },
-      stream: () => events.push(endpoint),
+      stream() {
+        events.push(endpoint);
+        return {};
+      },
       close: () => events.push(`(${endpoint} closed)`),
-    } as unknown as PooledClient;
+    });
   };
   const pool = new EndpointPool(openClient, [...endpoints]);
   const taken = () => events.splice(0).join('');

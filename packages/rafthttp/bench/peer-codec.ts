@@ -1,5 +1,5 @@
-// Measures encoding and decoding of append messages between members, compared with the generated codec. Build first,
-// then run:
+// Measures encoding and decoding of append messages between members, compared with the generated codec.
+// Run:
 //   node packages/rafthttp/bench/peer-codec.ts
 // The results depend on the machine, so compare only runs on the same one.
 

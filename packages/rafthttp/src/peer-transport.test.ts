@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createEntry, createMessage, type Message, type MessageInit, MessageType } from '@quorate/raft';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { encodeMessage } from './codec/message-codec.ts';
@@ -369,7 +369,7 @@ test('a peer that has not started is dialed rarely, and at once when it connects
 });
 
 test('a peer that has served is dialed often, because it may not know the address of this member', async () => {
-  const member = { members: () => [{ id: b, clientUrls: ['http://b:2'] }] } as unknown as MemberPeerSource;
+  const member = double<MemberPeerSource>({ members: () => [{ id: b, clientUrls: ['http://b:2'] }] });
   node(a, urlA, {}, member).transport.setPeer(b, [urlB]);
   await clock.advanceAsync(950);
   assert.equal(network.requests.filter((request) => request.path.startsWith('/raft/stream/')).length, 2 * 10);

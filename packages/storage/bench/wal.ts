@@ -1,4 +1,4 @@
-// Measures the write-ahead log. Build first, then run: node packages/storage/bench/wal.ts [directory]
+// Measures the write-ahead log. Run: node packages/storage/bench/wal.ts [directory]
 // The figures depend on the machine: compare only runs on the same one.
 import fs from 'node:fs';
 import os from 'node:os';

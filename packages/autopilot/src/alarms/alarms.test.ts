@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type LogFields, noMetrics, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ActionLog } from '../actions.ts';
 import type { Verdict } from '../members/judge-hashes.ts';
 import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
@@ -29,7 +29,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
   const warn = (_text: string, fields?: LogFields) => {
     state.warning = String(fields?.reason);
   };
-  const deps = {
+  const deps = double<SpaceKeeperDeps & CorruptAlarmsDeps>({
     clock,
     logger: silentLogger,
     quota: { bytes: 100 },
@@ -59,7 +59,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
         if (wanted === name) state.ids = state.ids.filter((each) => each !== id);
       },
     },
-  } as unknown as SpaceKeeperDeps & CorruptAlarmsDeps;
+  });
   const alarms = name === 'NOSPACE' ? new NoSpaceAlarms(deps, options) : new CorruptAlarms(deps, options);
   /** Runs one step in each election timeout, and returns the remaining alarms. */
   const run = async (elections: number) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberInfo } from '@quorate/api';
 import type { LogFields } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { ActionLog } from '../actions.ts';
 import type { PilotedMember } from '../contract.ts';
 import type { AutopilotClient, MemberStatus, Search } from '../protocol.ts';
@@ -34,10 +35,10 @@ class Fixture {
     const log = { record() {}, warn: (_: string, fields: LogFields) => void this.warnings.push(fields) };
     this.keeper = new AddressKeeper(
       {
-        member: { memberId: 1n, cluster, catchUp: async () => true } as unknown as PilotedMember,
+        member: double<PilotedMember>({ memberId: 1n, cluster, catchUp: async () => true }),
         client: { status: async (url, _, search) => this.statusAt(url, search) } as AutopilotClient,
         peerClient: { members: () => assert.fail('no twin responds') },
-        log: log as unknown as ActionLog,
+        log: double<ActionLog>(log),
         address: {
           processId,
           advertisedUrls: [urlOf(advertised)],

@@ -1,7 +1,9 @@
 // Checks copies, swapped addresses, and members that cannot catch up at their new address.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorSymbol, MemberInfo } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { MemberStatus } from '../protocol.ts';
 import { AddressKeeper, type AddressKeeperDeps } from './address-keeper.ts';
 
@@ -27,7 +29,7 @@ function setUp(members: MemberInfo[], processes: Readonly<Record<string, Process
   const state: { updateError?: ErrorSymbol; onAsked?: () => void } = {};
   const at = (url: string) => processes[new URL(url).hostname] ?? assert.fail('no response');
   const status = { kind: 'member', leader: 2n, appliedIndex: 5, revision: 1, foundProcessIds: [processId] };
-  const deps = {
+  const deps = double<AddressKeeperDeps>({
     member: {
       memberId: 1n,
       cluster: { members, member: (id: bigint) => members.find((one) => one.id === id) },
@@ -57,8 +59,8 @@ function setUp(members: MemberInfo[], processes: Readonly<Record<string, Process
       },
       connect: ({ peerUrls }: MemberInfo) => events.push(`connect ${peerUrls}`),
     },
-  };
-  const keeper = new AddressKeeper(deps as unknown as AddressKeeperDeps, { electionMs: 100, peerAccess: 'open' });
+  });
+  const keeper = new AddressKeeper(deps, { electionMs: 100, peerAccess: 'open' });
   const check = async () => {
     await keeper.check();
     return events.splice(0);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeClock } from '@quorate/base/node';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { HashComparison } from './hash-comparison.ts';
 
 test('a member compares its keys at once after it has mended a page', async () => {
@@ -14,7 +14,7 @@ test('a member compares its keys at once after it has mended a page', async () =
     store: () => ({ backend: { protection } }),
     catchUp: async () => ++comparisons > 0,
   };
-  const comparison = new HashComparison({ clock: new ManualClock(), member } as never, { electionMs: 1000 } as never);
+  const comparison = new HashComparison(double({ clock: new ManualClock(), member }), double({ electionMs: 1000 }));
   const counts: number[] = [];
   for (protection.mendedCount of [0, 0, 1, 1]) {
     await comparison.runIfDue();
@@ -34,7 +34,7 @@ test('a member that a majority has outvoted does not pass when it gets no respon
     store: () => store,
     catchUp: async () => isRunning,
   };
-  const comparison = new HashComparison({ clock: new NodeClock(), member } as never, { electionMs: 10 } as never);
+  const comparison = new HashComparison(double({ clock: new NodeClock(), member }), double({ electionMs: 10 }));
   Object.assign(comparison, { hashOwn: async () => undefined, fetchHash: async () => 'hash 7' });
   let hasPassed = false;
   void comparison.passed.promise.then(() => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import { ClientCompactions } from './client-compactions.ts';
 import { retentionMs } from './decide-compaction.ts';
@@ -19,7 +20,7 @@ function makeStore(compactRevision = -1, keyRevision = 0) {
 function observer() {
   const clients = new ClientCompactions();
   return (store: ReturnType<typeof makeStore>, hours: number) => {
-    clients.observe(store as unknown as MvccStore, hours * retentionMs);
+    clients.observe(double<MvccStore>(store), hours * retentionMs);
     return clients.isActive(hours * retentionMs);
   };
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { type LogFields, SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { openStore } from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
 import { NoSpaceAlarms } from '../alarms/no-space-alarms.ts';
@@ -56,7 +56,7 @@ test('a full member names its largest prefixes once for each alarm, when no hist
   const { clock, store } = await storeWith([['a/b', 20]]);
   const state = { ids: [1n], historyBytes: 1 };
   const reports: unknown[] = [];
-  const deps = {
+  const deps = double<SpaceKeeperDeps>({
     clock,
     quota: { bytes: 0 },
     history: { bytes: () => state.historyBytes },
@@ -64,8 +64,8 @@ test('a full member names its largest prefixes once for each alarm, when no hist
     log: { actor: 'autopilot' },
     logger: { error: (_: string, fields: LogFields) => reports.push(fields['largest-prefixes']) },
     member: { raft: {}, voterLimits: () => undefined, store: () => store, alarmedIds: () => state.ids },
-  };
-  const alarms = new NoSpaceAlarms(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 });
+  });
+  const alarms = new NoSpaceAlarms(deps, { electionMs: 1_000 });
   const counts: number[] = [];
   for (const change of [{}, { historyBytes: 0 }, {}, { ids: [] }, { ids: [1n] }]) {
     Object.assign(state, change);

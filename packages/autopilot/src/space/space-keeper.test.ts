@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import type { AutopilotOptions } from '../contract.ts';
 import { HistorySize } from './history-size.ts';
@@ -22,16 +22,16 @@ test('the keeper decides once in an election timeout, but in each step near the 
     superseded: { bytes: 0 },
     backend: { sizeInUse: () => inUseBytes },
   };
-  const history = new HistorySize(clock, () => store as unknown as MvccStore);
+  const history = new HistorySize(clock, () => double<MvccStore>(store));
   history.settle(0, 0);
   const index = { inUseBytes: 0, historyBytes: 0, limitBytes: 100 };
-  const deps = {
+  const deps = double<SpaceKeeperDeps>({
     clock,
     member: { ...voter, store: () => store, alarmedIds: () => [] },
     quota: { bytes: 1_000 },
     index,
-  };
-  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
+  });
+  const keeper = new SpaceKeeper(deps, { electionMs: 1_000 } as AutopilotOptions);
   await keeper.compact(history);
   clock.advance(999);
   assert.equal(keeper.mayCompact(history), false);
@@ -58,7 +58,7 @@ test('a follower compacts for its own key index, also while a snapshot keeps the
     superseded: { bytes: 1 },
     backend: { sizeInUse: () => 0, openReads: () => 2 },
   };
-  const history = new HistorySize(clock, () => store as unknown as MvccStore);
+  const history = new HistorySize(clock, () => double<MvccStore>(store));
   const revisions: number[] = [];
   const member = {
     ...voter,
@@ -69,8 +69,15 @@ test('a follower compacts for its own key index, also while a snapshot keeps the
     compact: async (revision: number) => void revisions.push(revision),
   };
   const index = { inUseBytes: 900, historyBytes: 800, limitBytes: 1_000 };
-  const deps = { clock, member, index, quota: { bytes: 1_000 }, log: { record() {} }, isStopped: () => false };
-  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
+  const deps = double<SpaceKeeperDeps>({
+    clock,
+    member,
+    index,
+    quota: { bytes: 1_000 },
+    log: { record() {} },
+    isStopped: () => false,
+  });
+  const keeper = new SpaceKeeper(deps, { electionMs: 1_000 } as AutopilotOptions);
   for (const expected of [[], [801 - (980 - 100) / 4]]) {
     const step = keeper.compact(history);
     await new Promise(setImmediate);

@@ -1,8 +1,9 @@
 // Runs the steps of the space keeper on a store whose sizes the test sets.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorSymbol } from '@quorate/api';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import type { VoterLimits } from '../contract.ts';
 import { HistorySize } from './history-size.ts';
@@ -43,9 +44,9 @@ function setUp(isLeader = true) {
     whenCompacted: async () => {},
   };
   let current = store;
-  const history = new HistorySize(clock, () => current as unknown as MvccStore);
+  const history = new HistorySize(clock, () => double<MvccStore>(current));
   history.settle(0, 0);
-  history.finish(store as unknown as MvccStore, 0);
+  history.finish(double<MvccStore>(store), 0);
   const member = {
     store: () => current,
     cluster: { member: () => ({ isLearner: state.isLearner }) },
@@ -65,7 +66,7 @@ function setUp(isLeader = true) {
   };
   const index = { inUseBytes: 0, historyBytes: 0, limitBytes: 100 };
   const log = { record, warn: () => events.push('warning') };
-  const deps = {
+  const deps = double<SpaceKeeperDeps>({
     clock,
     member,
     log,
@@ -73,8 +74,8 @@ function setUp(isLeader = true) {
     quota: { bytes: 1_000 },
     shrinkSlackBytes: 10,
     isStopped: () => state.isStopped,
-  };
-  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 });
+  });
+  const keeper = new SpaceKeeper(deps, { electionMs: 1_000 });
   /** Lets the time pass, runs one step, and returns what it has done. */
   const step = async (name: 'compact' | 'shrink', skippedMs = 0) => {
     clock.skip(skippedMs);

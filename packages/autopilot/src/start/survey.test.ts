@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { type SurveyDeps, survey } from './survey.ts';
 
 test('a survey asks each given or listed URL once, and no skipped one', async () => {
@@ -12,8 +13,8 @@ test('a survey asks each given or listed URL once, and no skipped one', async ()
     clusterId: 1n,
     members: [{ peerUrls: ['a', 'b', 'silent'] }, { peerUrls: ['c', 'own'] }],
   });
-  const deps = { client: { status }, peerClient: { members }, skippedUrls: ['own'], timeoutMs: 1 };
-  const peers = await survey(deps as unknown as SurveyDeps, ['a', 'own', 'b', 'a', 'silent']);
+  const deps = double<SurveyDeps>({ client: { status }, peerClient: { members }, skippedUrls: ['own'], timeoutMs: 1 });
+  const peers = await survey(deps, ['a', 'own', 'b', 'a', 'silent']);
   assert.deepEqual(asked, ['a', 'b', 'silent', 'c']);
   assert.deepEqual(
     peers.map(({ url, kind }) => `${url}: ${kind}`),

@@ -1,5 +1,5 @@
 import { hasCode, type LogFields, noMetrics, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
 import { ConfChangeKind, type MvccStore, type Quota } from '@quorate/state-machine';
 import { Autopilot, type RunningAutopilotDeps, type RunningAutopilotOptions } from '../autopilot.ts';
@@ -12,14 +12,14 @@ export const revisions = { revision: 5, hashRevision: 5, compactRevision: 0 };
 export const urlOf = (id: number): string => `http://m${id}:2380`;
 
 /** A store without work for the space keeper. Its hash is a stored one, so it needs no keys. */
-export const store = {
+export const store = double<MvccStore>({
   currentRevision: revisions.revision,
   compactRevision: revisions.compactRevision,
   compactionHashes: { find: () => ({ ...revisions, hash: ownHash }) },
   whenCompacted: async () => {},
   superseded: { compactedBytes: 0 },
   backend: { size: () => 0, sizeInUse: () => 0, shrink: async () => ({ bytesBefore: 0, bytesAfter: 0 }) },
-} as unknown as MvccStore;
+});
 
 /** Replaces parts of a fixture. */
 export interface Overrides {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ClusterCheck } from './cluster-check.ts';
 import type { ClusterReads } from './cluster-reads.ts';
 import { Scope } from './scope.ts';
@@ -24,7 +24,7 @@ test('a cluster continues a timeline only if its ids are the saved ones and none
   ] as const) {
     const clock = new ManualClock({ turns: 'automatic' });
     const read = async () => ({ ...same, ...change });
-    const reads = { head: read, status: read, endpointKind: async () => 'member' } as unknown as ClusterReads;
+    const reads = double<ClusterReads>({ head: read, status: read, endpointKind: async () => 'member' });
     const check = new ClusterCheck({ reads, scope: new Scope(clock), known: () => ({ ...same, position }) });
     const verdict = check
       .checkAll()

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeClock } from '@quorate/base/node';
+import { double } from '@quorate/base/testing';
 import { compareEndpoints } from './compare-endpoints.ts';
 import type { JobClient } from './contract.ts';
 import { Scope } from './scope.ts';
@@ -11,7 +12,7 @@ function compare(leaders: Record<string, bigint[]>): Promise<void> {
     const own = leaders[endpoint] as bigint[];
     return { clusterId: 7n, leaderId: own.length > 1 ? own.shift() : own[0] };
   };
-  const client = { endpoints: Object.keys(leaders), maintenance: { status } } as unknown as JobClient;
+  const client = double<JobClient>({ endpoints: Object.keys(leaders), maintenance: { status } });
   return compareEndpoints(client, new Scope(new NodeClock()), 1);
 }
 

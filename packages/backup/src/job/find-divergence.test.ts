@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { jobs, type NamedFile, segment, timelineWith } from '../testing/named-files.ts';
 import { DivergenceFinder } from './find-divergence.ts';
 
@@ -7,10 +8,12 @@ import { DivergenceFinder } from './find-divergence.ts';
 function divergedOf(files: readonly NamedFile[], clusterRevision: number | undefined) {
   const wall = { isOwn: (job: string) => job === jobs.second, read: () => ({ job: jobs.second }) };
   const writer = { savedRevision: 5, clusterRevision: 6, builder: { sumAt: () => undefined } };
-  const deps = { wall, writer, readRevision: async () => clusterRevision };
-  return new DivergenceFinder(deps as unknown as ConstructorParameters<typeof DivergenceFinder>[0]).find(
-    timelineWith(files),
-  );
+  const deps = double<ConstructorParameters<typeof DivergenceFinder>[0]>({
+    wall,
+    writer,
+    readRevision: async () => clusterRevision,
+  });
+  return new DivergenceFinder(deps).find(timelineWith(files));
 }
 
 test('a job with a revision that the cluster lacks has diverged, and the first to write keeps the timeline', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, GrpcStatus, mvccpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { EtcdError } from '@quorate/client';
 import { WallClock } from './clocks.ts';
 import { compareChanges, countUncompacted } from './compare-changes.ts';
@@ -46,7 +46,7 @@ function watchWith(scripts: (Reply | Error)[][], { head = 10, compacted = 0, los
   };
   const check = { headRevision: head, checkHead: async () => ({ revision: head }) };
   const parts = { clock, wall: new WallClock(clock, 1, () => {}), scope: new Scope(clock), losesDeletes };
-  const watch = new RevisionWatch({ ...parts, client: { stream }, reads, check } as never);
+  const watch = new RevisionWatch(double({ ...parts, client: { stream }, reads, check }));
   /** Describes each part as its revision and its number of events, and ends with the error. */
   const read = async (lastSum: number | null = sumOf(10), revision = 10) => {
     const texts: string[] = [];

@@ -1,6 +1,7 @@
 import { etcdserverpb, GrpcStatus, leasepb, type Method, mvccpb } from '@quorate/api';
 import { type Clock, concatBytes, copyBytes, crc32c, latin1FromBytes, latin1ToBytes, MemoryDisk } from '@quorate/base';
 import { sha256 } from '@quorate/base/node';
+import { double } from '@quorate/base/testing';
 import { Database } from '@quorate/bbolt';
 import { CompactedError, EtcdError } from '@quorate/client';
 import { leaseKey } from '@quorate/state-machine';
@@ -68,7 +69,7 @@ export class FakeCluster {
         for await (const response of watch(request.createRequest?.startRevision ?? 0, options.signal))
           yield method.response.decode(copyBytes(etcdserverpb.WatchResponse.encode(response)));
     }
-    return { call, stream, avoidEndpoint: () => this.calls.push('avoidEndpoint') } as unknown as JobClient;
+    return double<JobClient>({ call, stream, avoidEndpoint: () => this.calls.push('avoidEndpoint') });
   }
 
   /** Makes one revision. Each change is `key=value`, `key=value/lease`, or the name of a key to delete. */

@@ -1,13 +1,20 @@
-/** Has any part of a type, at any depth. The results of functions may be parts too. */
+/** As a method, the function may have narrower parameters, such as one kind of request. */
+type PartOfFunction<Args extends unknown[], Result> = {
+  method(...args: Args): undefined extends Result ? unknown : PartOf<Result>;
+}['method'];
+
+/** Has any part of a type, at any depth. */
 export type PartOf<Whole> = Whole extends (...args: infer Args) => infer Result
-  ? (...args: Args) => undefined extends Result ? unknown : PartOf<Result>
+  ? PartOfFunction<Args, Result>
   : Whole extends Promise<infer Value>
-    ? Promise<PartOf<Value>>
-    : Whole extends readonly (infer Item)[]
-      ? readonly PartOf<Item>[]
-      : Whole extends object
-        ? { readonly [Name in keyof Whole]?: PartOf<Whole[Name]> | undefined }
-        : Whole;
+    ? Promise<undefined extends Value ? unknown : PartOf<Value>>
+    : Whole extends ReadonlyMap<infer Key, infer Value>
+      ? ReadonlyMap<Key, PartOf<Value>>
+      : Whole extends readonly (infer Item)[]
+        ? Iterable<PartOf<Item>>
+        : Whole extends object
+          ? { readonly [Name in keyof Whole]?: PartOf<Whole[Name]> | undefined }
+          : Whole;
 
 /** Returns a test double that has only the members that the test needs. The compiler checks their names and types. */
 export const double = <Whole>(part: NoInfer<PartOf<Whole>>): Whole => part as Whole;

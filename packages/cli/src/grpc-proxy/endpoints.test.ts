@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { type LogFields, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { EndpointPool, type PooledClient } from '@quorate/proxy';
 import { syncEndpoints } from './endpoints.ts';
 
@@ -10,7 +10,7 @@ const { MemberListResponse, Member } = etcdserverpb;
 
 test('the proxy logs its endpoints when those in the member list have changed', async () => {
   const urls = [['http://a:1'], ['http://a:1'], ['http://a:1', 'http://b:2/']];
-  const client = {
+  const client = double<PooledClient>({
     isReady: true,
     connect() {},
     close() {},
@@ -19,7 +19,7 @@ test('the proxy logs its endpoints when those in the member list have changed', 
       callback(0, '', MemberListResponse.encode(MemberListResponse.create({ members })));
       return { abandon() {} };
     },
-  } as unknown as PooledClient;
+  });
   const logged: (LogFields | undefined)[] = [];
   const logger = { ...silentLogger, info: (_: string, fields?: LogFields) => void logged.push(fields) };
   const clock = new ManualClock();

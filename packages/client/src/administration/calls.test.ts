@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrpcStatus, type Method, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { Client } from '../client.ts';
 import { lost, ScriptedMembers, Status, statusOf, track } from '../testing/scripted-members.ts';
 
@@ -96,7 +97,7 @@ test('each call of the administration sends its request, and returns the respons
     members.handle(method, () => response);
     const [value] = await Promise.all([call(members.client), members.advance()]);
     const sent = members.exchanges.map(({ name, requests }) => [name, [...method.request.encode(requests[0])]]);
-    assert.deepEqual(sent, [[method.name, [...method.request.encode(method.request.create(request as never))]]]);
+    assert.deepEqual(sent, [[method.name, [...method.request.encode(method.request.create(double(request)))]]]);
     assert.deepEqual([value, members.warnings], [result, []]);
   }
 });

@@ -176,14 +176,20 @@ test('`tx.put` with a wrong `ifRevision` fails the whole call', async (t) => {
 
 test('`atomically` rejects wrong arguments', async (t) => {
   const { client } = await startClients(t);
-  await assert.rejects(client.atomically(undefined as never), invalid);
+  // @ts-expect-error
+  await assert.rejects(client.atomically(undefined), invalid);
   await client.atomically(async (tx) => {
-    await assert.rejects(tx.get('a', { revision: 1 } as never), invalid);
-    await assert.rejects(tx.get({ prefix: 'a' } as never), invalid);
-    assert.throws(() => tx.put('a', 1 as never), InvalidValueError);
+    // @ts-expect-error
+    await assert.rejects(tx.get('a', { revision: 1 }), invalid);
+    // @ts-expect-error
+    await assert.rejects(tx.get({ prefix: 'a' }), invalid);
+    // @ts-expect-error
+    assert.throws(() => tx.put('a', 1), InvalidValueError);
     assert.throws(() => tx.delete({ prefix: 'a', to: 'b' }), invalid);
-    assert.throws(() => tx.withValues({} as never), invalid);
-    assert.throws(() => tx.put('a', '1', { previous: true } as never), invalid);
+    // @ts-expect-error
+    assert.throws(() => tx.withValues({}), invalid);
+    // @ts-expect-error
+    assert.throws(() => tx.put('a', '1', { previous: true }), invalid);
   });
 });
 

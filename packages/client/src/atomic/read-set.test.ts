@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { Caller } from '../connection/caller.ts';
 import { errorOfStatus } from '../errors.ts';
 import { ReadSet } from './read-set.ts';
@@ -13,7 +14,7 @@ async function readOnce(lacksRevision: (request: etcdserverpb.RangeRequest) => b
     if (request.revision > 0 && lacksRevision(request)) throw future;
     return services.KV.methods.Range.response.create({ header: { revision: 7 } as etcdserverpb.ResponseHeader });
   };
-  const reads = new ReadSet({ call } as unknown as Caller);
+  const reads = new ReadSet(double<Caller>({ call }));
   await reads.read('a', {});
   return reads;
 }

@@ -109,8 +109,10 @@ test('storedJson reads and writes the input of a schema, and checks it', () => {
   const value = { cents: 1500, note: 'unknown' };
   assert.deepEqual(codec.decode(codec.encode(value)), value);
   const invalid = { name: 'InvalidValueError' };
-  assert.throws(() => codec.encode({} as never), invalid);
+  // @ts-expect-error
+  assert.throws(() => codec.encode({}), invalid);
   assert.throws(() => codec.decode(text.encode('{}')), invalid);
   assert.throws(() => beginUpdate(codec, text.encode('{}')), invalid);
-  assert.throws(() => storedJson(undefined as never), { name: 'InvalidRequestError' });
+  // @ts-expect-error
+  assert.throws(() => storedJson(undefined), { name: 'InvalidRequestError' });
 });

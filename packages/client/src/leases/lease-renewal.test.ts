@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { Caller } from '../connection/caller.ts';
 import type { StreamHandlers } from '../connection/stream-call.ts';
 import { Lease, type LeaseOwner } from './lease.ts';
@@ -26,7 +26,7 @@ class MachineClock extends ManualClock {
 function setUp({ ttl = 9, isSilent = false } = {}) {
   const clock = new MachineClock();
   const member = { ttl, isSilent, renewals: 0, delayMs: 0, moves: 0 };
-  const caller = {
+  const caller = double<Caller>({
     stream: (_path: string, handlers: StreamHandlers) => ({
       start: () => handlers.onOpen(),
       cancel() {},
@@ -45,7 +45,7 @@ function setUp({ ttl = 9, isSilent = false } = {}) {
         });
       },
     }),
-  } as unknown as Caller;
+  });
   const renewal = new LeaseRenewal(clock, caller);
   const owner: LeaseOwner = { clock, revoke: async () => {} };
   const lease = new Lease(owner, 7n, ttl, clock.nowMs());

@@ -97,7 +97,8 @@ test(
   async (t) => {
     const { client } = await start(t);
     const invalid = { name: 'InvalidRequestError' };
-    assert.throws(() => client.runCoordinator(undefined as never), invalid);
+    // @ts-expect-error
+    assert.throws(() => client.runCoordinator(undefined), invalid);
     for (const retentionSeconds of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
       assert.throws(() => client.runCoordinator('runs/', { retentionSeconds }), invalid);
     await assert.rejects(client.runCoordinator('runs/').shouldRun(''), invalid);

@@ -28,7 +28,8 @@ test('a claim survives a lost response, and a claim that fails has one timeout a
 
 test('a coordinator needs a prefix and a positive, finite retention', () => {
   const { client } = new ScriptedStore();
-  assert.throws(() => client.runCoordinator({} as never), /needs a prefix/);
+  // @ts-expect-error
+  assert.throws(() => client.runCoordinator({}), /needs a prefix/);
   for (const retentionSeconds of [0, -1, Infinity, Number.NaN])
     assert.throws(() => client.runCoordinator('r/', { retentionSeconds }), /positive, finite/);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
 import { LeaseLostError } from '../errors.ts';
@@ -32,7 +32,7 @@ function setUp(respond: () => Promise<void> = async () => {}) {
     void task.then(() => events.push('ended'));
   };
   const report = (text: string) => warnings.push(text);
-  const parts = { clock, closing, leases: { keepFor }, warnings: new Warnings(report) } as unknown as ClientParts;
+  const parts = double<ClientParts>({ clock, closing, leases: { keepFor }, warnings: new Warnings(report) });
   const revoke = (revoked: Lease) => {
     events.push('revoked');
     revoked.end('the lease is revoked');

@@ -12,7 +12,8 @@ test('endpoints are URLs or addresses, in a list or in one text', async () => {
   for (const wrong of ['', [], 'localhost', 'http://', 'ftp//x:1']) {
     assert.throws(() => connect(wrong), TypeError, JSON.stringify(wrong));
   }
-  for (const wrong of [undefined, [7]]) assert.throws(() => connect(wrong as never), /a string or an array of strings/);
+  // @ts-expect-error
+  for (const wrong of [undefined, [7]]) assert.throws(() => connect(wrong), /a string or an array of strings/);
 });
 
 test('a server that does not run is reported at once, with its address', { timeout: 60_000 }, async (t) => {

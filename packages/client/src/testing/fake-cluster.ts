@@ -1,6 +1,6 @@
 import { GrpcStatus } from '@quorate/api';
 import { SeededRandom } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { ClientStream, ConnectionObserver, UnaryCallback } from '@quorate/transport';
 import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Beginnings } from '../connection/beginnings.ts';
@@ -145,7 +145,7 @@ export class FakeCluster {
       stream: () =>
         ({
           onMessage: () => {},
-          onEnd: (onEnd) => void pending.add((code, message) => onEnd({ code, message } as never)),
+          onEnd: (onEnd) => void pending.add((code, message) => onEnd(double({ code, message }))),
         }) satisfies Partial<ClientStream> as never,
     };
   }

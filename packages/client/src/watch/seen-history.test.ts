@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { Caller } from '../connection/caller.ts';
 import { errorOfStatus } from '../errors.ts';
 import { Status, statusOf } from '../testing/scripted-members.ts';
@@ -21,7 +22,7 @@ function setUp(...responses: object[]) {
     if (response instanceof Status) throw errorOfStatus(response.code, response.message);
     return Range.response.create({ header: { clusterId: 7n, memberId: 1n, revision: 9, raftTerm: 1 }, ...response });
   };
-  const history = new SeenHistory({ call } as unknown as Caller, { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(9) });
+  const history = new SeenHistory(double<Caller>({ call }), { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(9) });
   for (const [clusterId, revision] of [
     [7n, 9],
     [7n, 3],

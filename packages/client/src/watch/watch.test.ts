@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
 import { Beginnings } from '../connection/beginnings.ts';
@@ -25,12 +26,12 @@ function setUp(options: WatchOptions = {}) {
     },
     remove: (watch: MultiplexedWatch) => attached.delete(watch),
   };
-  const parts = {
+  const parts = double<ClientParts>({
     watches,
     beginnings: new Beginnings(),
     closing: new Cancellation(),
     caller: { parts: { balancer: {} } },
-  } as unknown as ClientParts;
+  });
   const watch = new Watch<KeyEvent>(parts, new KeyValueReader<unknown>(rootNamespace, text), 'a', options);
   const send = (revisions: readonly number[], { fragment = false, size = 10 } = {}) => {
     const key = utf8ToBytes('a');

@@ -1,9 +1,10 @@
 // Checks the limits of requests, and the flow control of long responses.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb, services, toJson } from '@quorate/api';
 import { type ByteSource, copyBytes, JoinedSource, type Refusals, SliceScheduler, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import {
   createGrpcServer,
   GrpcStatus,
@@ -71,7 +72,7 @@ function start(options: Partial<JsonGatewayOptions> = {}) {
       call.onMessage(() => events.push('request'));
       call.onEnd(() => events.push('end'));
     });
-  const refusals = { report: (limit: string) => events.push(limit) } as unknown as Refusals;
+  const refusals = double<Refusals>({ report: (limit: string) => events.push(limit) });
   const gateway = new JsonGateway(server.local, new SliceScheduler(clock), {
     messageBytesMax: 1_000,
     refusals,

@@ -11,7 +11,7 @@ import {
   utf8FromBytes,
   utf8ToBytes,
 } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { measureJson, unslicedBytesMax, writeJson } from './sliced-json.ts';
 
 async function jsonPieces(type: AnyMessageCodec, bytes: Uint8Array, slices: SliceScheduler): Promise<Uint8Array[]> {
@@ -39,10 +39,7 @@ const large = RangeResponse.create({ header, kvs: keyValues(3000, 20), more: tru
 const huge = KeyValue.create({ key: utf8ToBytes('k'), value: new Uint8Array(unslicedBytesMax * 3).fill(7) });
 
 const fewLarge = keyValues(5, unslicedBytesMax);
-const responses = [
-  ResponseOp.create({ responseRange: large }),
-  ResponseOp.create({ responsePut: { header } as never }),
-];
+const responses = [ResponseOp.create({ responseRange: large }), ResponseOp.create({ responsePut: double({ header }) })];
 const events = [Event.create({ type: 1, kv: huge }), Event.create({ kv: huge, prevKv: huge })];
 
 const cases: Readonly<Record<string, [AnyMessageCodec, object]>> = {

@@ -1,9 +1,10 @@
 // Compares what the watchers of the proxy get with the history, while streams lag, fill and fail at random.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AnyIdWatchRequest, etcdserverpb, type mvccpb } from '@quorate/api';
 import { concatBytes, emptyBytes, nextBelow, SeededRandom } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { StreamCall } from '@quorate/transport';
 import { Namespace } from '../namespace.ts';
 import { History, ScriptedWatch } from '../testing/scripted-watches.ts';
@@ -40,8 +41,15 @@ class Client {
     const onDrain = (callback: () => void) => {
       this.drained = callback;
     };
-    const call = { write, writeShared: write, onDrain, pause() {}, resume() {}, fail: assert.fail };
-    this.session = new WatchSession(pool, call as unknown as StreamCall, []);
+    const call = double<StreamCall>({
+      write,
+      writeShared: write,
+      onDrain,
+      pause() {},
+      resume() {},
+      fail: (_, message) => assert.fail(message),
+    });
+    this.session = new WatchSession(pool, call, []);
   }
 
   send(request: Partial<etcdserverpb.WatchRequest>): void {

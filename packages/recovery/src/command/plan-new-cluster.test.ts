@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { layoutOf } from '@quorate/storage';
 import type { DatabaseOverview } from '../directory/database-overview.ts';
 import type { Contents } from '../directory/read-contents.ts';
 import type { Work } from '../directory/recovery-file.ts';
+import type { SalvageResult } from '../salvage/salvage.ts';
 import type { Copy, Findings, OtherMember } from './findings.ts';
 import { copy, damaged, gone, listOf, member, plan, running, urlOf } from './testing/findings.ts';
 
@@ -52,13 +54,13 @@ const empty = copy(
 const healable = { ...damageIn('database'), space: { databaseBytes: 3, logBytes: 0 } };
 const leader = (more = {}) => running(2, { hasMajority: true, members: listOf(3), ...more });
 const instance = (id: string) => ({ instance: { origin: 'founded', id } }) as const;
-const salvage = {
+const salvage = double<SalvageResult>({
   keys: 2,
   losses: ['loss'],
   highestRevision: 9,
   lastRecordRevision: 8,
   layout: layoutOf('/s'),
-} as never;
+});
 const forcing = { kind: 'continue', rebuilds: false, forces: true } as const;
 const lostDatabase = single({ damage: damageIn('database'), database: undefined });
 const loneDatabase = { damage: damageIn('log'), last: undefined };
@@ -197,7 +199,7 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   ['passes on why no salvage exists', [lostDatabase, [], { salvage: 'no room' }], /^refused: no room$/],
   [
     'refuses a salvage without keys',
-    [lostDatabase, [], { salvage: { keys: 0 } as never }],
+    [lostDatabase, [], { salvage: double({ keys: 0 }) }],
     /^refused: No key in \/data/,
   ],
   [
@@ -345,7 +347,7 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   ],
   [
     'leaves a member alone that has its seat',
-    [{ ...empty, state: { kind: 'empty', join: { seat: { memberId: 1n } } as never } }, [leader()], keepCluster],
+    [{ ...empty, state: { kind: 'empty', join: double({ seat: { memberId: 1n } }) } }, [leader()], keepCluster],
     /^needless: .* lists this member/,
   ],
   [

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { CodedError, emptyBytes, latin1ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { checksumPathOf } from '@quorate/bbolt';
 import { ConfChangeType, createEntry, EntryType } from '@quorate/raft';
 import { databaseName, layoutOf, pairWithLog, readInstanceRecord } from '@quorate/storage';
@@ -179,7 +180,7 @@ test('only a request of a client counts as a write, and a later leader replaces 
 test('the state of a directory tells what a start must do with it', async () => {
   const copy = await copierOf(putUpTo(9, 9));
   const join = { clusterId: 7n, peerUrls: [] };
-  const journal = (record: object) => (deps: Deps) => new RecoveryFile(deps.disk, layout).save(record as never);
+  const journal = (record: object) => (deps: Deps) => new RecoveryFile(deps.disk, layout).save(double(record));
   const forced =
     (...confirmedIds: bigint[]) =>
     (deps: Deps) =>

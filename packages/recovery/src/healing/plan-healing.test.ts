@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { FoundCommit } from '@quorate/bbolt';
 import type { LogOutline } from '@quorate/storage';
 import type { DamagedFiles } from './examine-files.ts';
@@ -31,7 +32,7 @@ function planOf({ place = 'database', log, end, ...change }: Change): string {
   const firstIndex = end?.firstIndex ?? 50;
   const continues = (index: number) => index >= firstIndex - 1;
   const hardState = { term: 2, vote: 1n, commit: 100 };
-  const files = {
+  const files = double<DamagedFiles>({
     commits: [damaged, commitAt(60), commitAt(70)],
     database: { index: 90 },
     durableIndex: 90,
@@ -44,8 +45,8 @@ function planOf({ place = 'database', log, end, ...change }: Change): string {
       end: { firstIndex, lastIndex: 100, hardState, errors: [], continues, ...end },
     },
     ...change,
-  };
-  const plan = planHealing(files as unknown as DamagedFiles, place);
+  });
+  const plan = planHealing(files, place);
   if (plan.kind !== 'heal') return plan.kind === 'install' ? `install ${plan.path}` : plan.reason;
   const bases = plan.bases.map((base) =>
     base.kind === 'empty' ? 'empty' : `${base.kind} ${base.commit.meta.highWaterMark}`,
@@ -110,7 +111,7 @@ const rows: readonly (readonly [string, Change, RegExp])[] = [
   ['rebuilds from a complete log', { commits: [damaged], end: { firstIndex: 1 } }, /^empty, 0 bytes$/],
   [
     'does not rebuild from the log of a restore',
-    { commits: [damaged], end: { firstIndex: 1 }, log: { snapshots: [{ index: 1, term: 1 } as never] } },
+    { commits: [damaged], end: { firstIndex: 1 }, log: { snapshots: [double({ index: 1, term: 1 })] } },
     noBase,
   ],
   ['needs the ids of the member', { metadata: undefined }, /names no member/],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import { type Clues, Deduction, recordsOf } from './deduction.ts';
 import { fingerprintOf } from './requests.ts';
 import { Steps, type Write } from './steps.ts';
@@ -98,7 +99,7 @@ for (const [name, rows] of Object.entries(rules))
 
 test('a search looks at no more than 64 records of a key', () => {
   const records = Array.from({ length: 70 }, (_, i) => ({ revision: i + 1, fingerprint: i % 2 }));
-  const write = { key: { records }, fingerprint: 1 } as unknown as Write;
+  const write = double<Write>({ key: { records }, fingerprint: 1 });
   assert.deepEqual(
     [66, 67].map((last) => recordsOf(write, revisions(3, last))?.length),
     [32, undefined],

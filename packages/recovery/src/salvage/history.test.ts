@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mvccpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { DamagedFile, LeafElement } from '@quorate/bbolt';
 import { encodeRevisionKey } from '@quorate/storage';
 import type { Checkpoint } from './checkpoints.ts';
@@ -34,7 +35,7 @@ function sourceOf(leaves: readonly (string | LeafElement[])[], compacted = 0): R
     return { elements: text.match(/[\d.x]+/g)?.map((word) => elementOf(word)) ?? [], isWhole: !text.includes('?') };
   };
   const isRecorded = (id: number) => `${leaves[id]}`.includes('+');
-  const source = new RecordLeaves({ slots: leaves.length, leaf, isRecorded } as unknown as DamagedFile, true);
+  const source = new RecordLeaves(double<DamagedFile>({ slots: leaves.length, leaf, isRecorded }), true);
   for (const id of leaves.keys()) source.add(id);
   return Object.assign(source, { compacted });
 }

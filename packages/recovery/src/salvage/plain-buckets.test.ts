@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { DamagedTree } from '@quorate/bbolt';
 import { BucketId, MetaKey, type PlainBucketId } from '@quorate/storage';
 import { valueIn } from './plain-buckets.ts';
@@ -27,7 +28,7 @@ test('a pair with which a member could not start counts as lost', () => {
   ];
   for (const [id, name, text, isPlausible] of rows) {
     const pair = { key: latin1ToBytes(name), value: latin1ToBytes(text), isBucket: false };
-    const tree = { elements: () => [undefined, pair] } as unknown as DamagedTree;
+    const tree = double<DamagedTree>({ elements: () => [undefined, pair] });
     assert.equal(valueIn(tree, id, name), isPlausible ? pair.value : undefined, JSON.stringify([name, text]));
   }
 });

@@ -54,22 +54,31 @@ test(
       { clientid: 'c' },
       { timeoutMs: 0 },
     ];
-    for (const each of options) await assert.rejects(node.propose('a', each as never), invalid, JSON.stringify(each));
+    // @ts-expect-error
+    for (const each of options) await assert.rejects(node.propose('a', each), invalid, JSON.stringify(each));
     const calls = [
       () => node.propose(new Map()),
-      () => node.read('a' as never),
-      () => node.read(() => 1, { clientId: 'c' } as never),
+      // @ts-expect-error
+      () => node.read('a'),
+      // @ts-expect-error
+      () => node.read(() => 1, { clientId: 'c' }),
       () => node.addMember('a b', urlOf(2)),
       () => node.addMember(2, 'https://node-2:7000'),
-      () => node.addMember(2, urlOf(2), { learner: 1 } as never),
-      () => node.addMember(2, urlOf(2), { isLearner: true } as never),
+      // @ts-expect-error
+      () => node.addMember(2, urlOf(2), { learner: 1 }),
+      // @ts-expect-error
+      () => node.addMember(2, urlOf(2), { isLearner: true }),
       () => node.removeMember(-1),
       () => node.transferLeadership(1.5),
       () => node.backup(''),
-      () => node.backup(7 as never),
-      async () => node.on('roles' as never, () => {}),
-      async () => node.on('role', 7 as never),
-      async () => node.on('applied', 7 as never),
+      // @ts-expect-error
+      () => node.backup(7),
+      // @ts-expect-error
+      async () => node.on('roles', () => {}),
+      // @ts-expect-error
+      async () => node.on('role', 7),
+      // @ts-expect-error
+      async () => node.on('applied', 7),
     ];
     for (const call of calls) await assert.rejects(call, invalid, String(call));
     await assert.rejects(node.propose(new Uint8Array(9)), { code: 'replica/too-large', mayBeApplied: false });

@@ -97,5 +97,6 @@ test('each wrong option is rejected with its name', () => {
   ];
   for (const [options, message] of cases)
     assert.throws(() => settingsWith(options), { code: 'replica/invalid-argument', message });
-  assert.throws(() => settingsOf(null as never), /the options must be an object/);
+  // @ts-expect-error
+  assert.throws(() => settingsOf(null), /the options must be an object/);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { NodeContext } from './node-context.ts';
 import { StreamSnapshots, type StreamSnapshotsDeps } from './stream-snapshots.ts';
 
@@ -14,9 +14,9 @@ test('a large state is not written in the first five seconds, unless the log is 
     [100, 200, true],
   ] as const) {
     const clock = new ManualClock();
-    const context = { deps: { clock }, metrics: noMetrics, settings: {} };
+    const context = double<NodeContext>({ deps: { clock }, metrics: noMetrics, settings: {} });
     const state = { cluster: { position: 9 }, lastSnapshot: { position: 1, bytes: stateMiB * mebibyte } };
-    const policy = new StreamSnapshots(context as unknown as NodeContext, { state } as StreamSnapshotsDeps);
+    const policy = new StreamSnapshots(context, { state } as StreamSnapshotsDeps);
     assert.equal(policy.isDue(8, logMiB * mebibyte), isDueAtOnce);
     await clock.advanceAsync(5_000);
     assert.ok(policy.isDue(8, logMiB * mebibyte));

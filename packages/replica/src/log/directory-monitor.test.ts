@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { DirectoryMonitor, type DirectoryMonitorDeps } from './directory-monitor.ts';
 import { GuardedDisk } from './guarded-disk.ts';
 
 test('the monitor does not swallow what onFatal throws', async (t) => {
   const clock = new ManualClock();
   const defer = t.mock.method(clock, 'defer', (_: () => void) => {});
-  const deps = {
+  const deps = double<DirectoryMonitorDeps>({
     clock,
     disk: {},
     directory: { layout: { root: '/data', lock: '/data/lock' }, isLockLost: async () => true },
@@ -16,8 +16,8 @@ test('the monitor does not swallow what onFatal throws', async (t) => {
     onFatal(error: unknown) {
       throw error;
     },
-  };
-  new DirectoryMonitor(deps as unknown as DirectoryMonitorDeps).start();
+  });
+  new DirectoryMonitor(deps).start();
   for (let i = 0; i < 5; i++) await clock.advanceAsync(1_000);
   assert.equal(defer.mock.callCount(), 1);
   assert.throws(() => defer.mock.calls[0]?.arguments[0]?.(), { code: 'member/directory-lost' });
@@ -27,14 +27,14 @@ test('a member that has lost its directory changes no path, even if a later chec
   const disk = new GuardedDisk(new MemoryDisk());
   const failures: unknown[] = [];
   let isLost = false;
-  const deps = {
+  const deps = double<DirectoryMonitorDeps>({
     clock: new ManualClock(),
     disk,
     directory: { layout: { root: '/data', lock: '/data/lock' }, isLockLost: async () => isLost },
     wal: { lastIndex: 1, findLostSegment: async () => undefined },
     onFatal: (error: unknown) => failures.push(error),
-  };
-  const monitor = new DirectoryMonitor(deps as unknown as DirectoryMonitorDeps);
+  });
+  const monitor = new DirectoryMonitor(deps);
   const lost = { code: 'member/directory-lost' };
   monitor.start();
   await disk.makeDirectory('/data');

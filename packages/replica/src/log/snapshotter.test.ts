@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createConfState, EntryType, emptyBytes, type Ready } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
 import { PackedStorage } from './packed-storage.ts';
@@ -135,7 +135,7 @@ test('a snapshot from the leader is saved after the snapshot in progress, and be
   const { snapshotter, take, startSnapshot } = start();
   const sync = await startSnapshot();
   const metadata = { index: 30, term: 2, confState: configuration };
-  void snapshotter.saveReceived({ data: emptyBytes, metadata }, { entries: [] } as unknown as Ready);
+  void snapshotter.saveReceived({ data: emptyBytes, metadata }, double<Ready>({ entries: [] }));
   assert.equal(await take(), '');
   sync.resolve();
   assert.equal(await take(), 'file 3,record 3,release 3,remove 3,file 30,record 30,append,sync,release 30');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { RawNode } from '@quorate/raft';
 import { Candidacy } from './candidacy.ts';
 import { ElectionTimer } from './election-timer.ts';
@@ -8,12 +9,12 @@ function setUp() {
   const raft = { ticks: 0, electionElapsed: 0, electionTimeout: 10 };
   const flags = { hasQuorum: true, mayCampaign: true, yields: false };
   const role = { leader: 0n, term: 0, reachesQuorum: () => flags.hasQuorum };
-  const node = {
+  const node = double<RawNode>({
     tick: () => raft.ticks++,
     tickQuiesced: () => raft.electionElapsed++,
     inspect: () => raft,
     forgetLeader: () => Object.assign(role, { leader: 0n }),
-  } as unknown as RawNode;
+  });
   const candidacy = { mayCampaign: () => flags.mayCampaign, yieldsToOthers: () => flags.yields };
   const timer = new ElectionTimer({ node, role, candidacy }, { heartbeatMs: 10, electionMs: 100 });
   /** Returns the ticks that raft gets in 16 intervals. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { type ConfChange, type RawNode, StateType } from '@quorate/raft';
 import { Proposer } from './proposer.ts';
 import { RequestIds } from './request-ids.ts';
@@ -24,7 +25,7 @@ class FakeNode {
     return this.isDropping ? new Error('dropped') : undefined;
   }
   get asNode(): RawNode {
-    return this as unknown as RawNode;
+    return double<RawNode>(this);
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createConfState, createMessage, MessageType, type RawNode, StateType } from '@quorate/raft';
 import { LeaderContact } from './leader-contact.ts';
 import { ReplicaRole } from './replica-role.ts';
@@ -13,7 +13,7 @@ function setUp(voters = [1n, 2n, 3n], learners: bigint[] = []) {
   const role = new ReplicaRole(
     {
       clock,
-      node: { basicStatus: () => status, campaign: () => events.push('campaign') } as unknown as RawNode,
+      node: double<RawNode>({ basicStatus: () => status, campaign: () => events.push('campaign') }),
       onNewLeader: () => events.push('new leader'),
       onChange: ({ leader, term }) => events.push(`${leader} in ${term}`),
       activeSince: (id) => connected.get(id),

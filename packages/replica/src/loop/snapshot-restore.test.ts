@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { createMessage, EntryType, emptyConfState, entriesSize, MessageType, type RawNode } from '@quorate/raft';
 import { SnapshotRestore } from './snapshot-restore.ts';
 
@@ -14,7 +15,7 @@ const snapshotOf = (term: number, index: number) =>
 
 /** The member is in term 2, and has committed entry 10. */
 function setUp() {
-  const node = { basicStatus: () => ({ hardState: { term: 2, commit: 10 } }) } as unknown as RawNode;
+  const node = double<RawNode>({ basicStatus: () => ({ hardState: { term: 2, commit: 10 } }) });
   const snapshotter = { isSaving: false, isApplying: false, async saveReceived() {} };
   const restore = new SnapshotRestore(
     { node, snapshotter, isApplying: () => snapshotter.isApplying },

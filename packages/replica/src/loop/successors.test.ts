@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { ProgressState, type RawNode } from '@quorate/raft';
 import { Fitness } from './candidacy.ts';
 import { Priorities } from './priorities.ts';
@@ -21,11 +22,11 @@ function setUp(...changes: Partial<Follower>[]) {
   const progress = new Map([{}, ...changes].map((change, i) => [BigInt(i + 1), { ...usual, ...change }]));
   const of = (id: bigint) => progress.get(id) as Follower;
   const raft = { lastIndex: 5, leadTransferee: 0n };
-  const node = {
+  const node = double<RawNode>({
     status: () => ({ id: 1n, progress }),
     basicStatus: () => raft,
     lastIndex: () => raft.lastIndex,
-  } as unknown as RawNode;
+  });
   const voters = { fitnessOf: (id: bigint) => of(id).fitness, workingSince: (id: bigint) => of(id).sinceMs };
   const priorities = new Priorities(1n);
   for (const [id, { priority }] of progress) priorities.learn(id, priority);

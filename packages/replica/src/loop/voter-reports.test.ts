@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { createConfState, createMessage, type Message, MessageType, ProgressState, type RawNode } from '@quorate/raft';
 import { Fitness } from './candidacy.ts';
 import { WorkingVoters, withFitness } from './working-voters.ts';
@@ -13,11 +14,11 @@ function setUp() {
   const progress = new Map(
     [1n, 2n, 3n].map((id) => [id, { match: 5, state: ProgressState.Replicate as ProgressState }]),
   );
-  const node = {
+  const node = double<RawNode>({
     basicStatus: () => ({ id: 1n, hardState: raft }),
     lastIndex: () => 9,
     status: () => ({ progress }),
-  } as unknown as RawNode;
+  });
   const role = { isLeader: true, confState: createConfState({ voters: [1n, 2n, 3n], learners: [4n] }) };
   const voters = new WorkingVoters({ node, role, activeSince: () => 0 }, { electionMs: 100, heartbeatMs: 10 });
   const receive = (from: bigint, type: MessageType, more: Partial<Message> = {}) =>

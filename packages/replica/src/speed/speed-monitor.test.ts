@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { delay, noMetrics, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createConfState } from '@quorate/raft';
 import { Priorities } from '../loop/priorities.ts';
 import { SpeedMonitor, type SpeedMonitorDeps } from './speed-monitor.ts';
@@ -42,7 +42,7 @@ async function start(settleMs = 10_000, usualTripMs = 1, secondPriority = 1) {
       configuration: createConfState({ voters: ids }),
       successorsAmong: () => [2n, 3n],
       matchOf: () => 10,
-      network: { activeSince: () => 0 } as unknown as SpeedMonitorDeps['replica']['network'],
+      network: double<SpeedMonitorDeps['replica']['network']>({ activeSince: () => 0 }),
       get lastIndex() {
         return cluster.isIdle ? 0 : clock.nowMs();
       },

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { errors, etcdserverpb } from '@quorate/api';
 import { SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { double } from '@quorate/base/testing';
 import { AuthStore, anonymous, type Identity } from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
 import type { Call } from '@quorate/transport';
@@ -36,16 +37,18 @@ function setUp({ clientCertAuth = false } = {}) {
     },
     { clientCertAuth },
   );
-  const writes = new WritePipeline({
-    access,
-    quota: { allows: () => true },
-    capacity: { isOpen: true },
-    compatibility: { inspects: () => false },
-    proposals: {
-      propose: (_field: number, request: Uint8Array, _outcome: unknown, identity?: Identity) =>
-        proposed.push({ bytes: String(request), identity }),
-    },
-  } as unknown as WritePipelineDeps);
+  const writes = new WritePipeline(
+    double<WritePipelineDeps>({
+      access,
+      quota: { allows: () => true },
+      capacity: { isOpen: true },
+      compatibility: { inspects: () => false },
+      proposals: {
+        propose: (_field: number, request: Uint8Array, _outcome: unknown, identity?: Identity) =>
+          proposed.push({ bytes: String(request), identity }),
+      },
+    }),
+  );
   const propose = (call: Call, request: Uint8Array, permission?: PermissionCheck) =>
     writes.admit({ call, field: 4, request, outcome, permission });
   const apply = (request: Partial<etcdserverpb.InternalRaftRequest>) => {
@@ -89,7 +92,7 @@ function callWith(metadata: Record<string, string>, commonName?: string, verifie
       call.cancelled = true;
     },
   };
-  return call as unknown as FakeCall;
+  return double<FakeCall>(call);
 }
 
 /** Returns the identity that `admit` accepts, or the error that it fails the call with. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CodedError, Deferred, latin1FromBytes, MemoryDisk, silentLogger, utf8ToBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { type Backend, layoutOf, Wal, writeFileDurably } from '@quorate/storage';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { RecordedLog, seriesOf } from '../start/testing/observations.ts';
@@ -39,7 +39,7 @@ async function setUp(t: TestContext, pageBytes = 0) {
       return { nextId: id < 2 ? id + 1 : undefined, readBytes: pageBytes, rewrittenIds };
     },
   };
-  const backend = () => ({ sizeInUse: () => 3 * pageBytes, protection: member }) as unknown as Backend;
+  const backend = () => double<Backend>({ sizeInUse: () => 3 * pageBytes, protection: member });
   const leaveLogBehind = () => {
     member.snapshots++;
     return member.saveSnapshot();

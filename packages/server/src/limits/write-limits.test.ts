@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { authpb, etcdserverpb, GrpcStatus, type Init, type Method, prefixRangeEnd, services } from '@quorate/api';
 import { type LogFields, MemoryDisk, parseMetrics, silentLogger, utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { type Call, createGrpcServer } from '@quorate/transport';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -206,9 +207,9 @@ test('a member warns of a prefix that ends in *, and takes the * literally', asy
 /** Checks puts against the store of a member, without proposing them. */
 function limitsOf(text: string, store: () => Member['store']) {
   const configs = makeConfig(parseArguments([`--write-limits=${text}`])).writeLimits ?? [];
-  const limits = new WriteLimits({ ...memberDeps(new MemoryDisk()), auth: { revision: 1 } as never, store }, configs);
+  const limits = new WriteLimits({ ...memberDeps(new MemoryDisk()), auth: double({ revision: 1 }), store }, configs);
   const failures: string[] = [];
-  const call = { peer: { address: '' }, fail() {} } as unknown as Call;
+  const call = double<Call>({ peer: { address: '' }, fail() {} });
   const outcome = { applied() {}, failed: (failure: string) => void failures.push(failure) };
   const admit = (key: string, bytes = 1) =>
     limits.admit(call, RequestField.put, PutRequest.encode(putOf(key, bytes)), outcome, undefined);

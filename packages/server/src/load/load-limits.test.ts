@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, type Init, type Method, othersName, services, v3electionpb } from '@quorate/api';
 import { concatBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { type Call, localPeer, type Peer } from '@quorate/transport';
 import { ClientTable } from './client-table.ts';
 import { PrefixTable } from './prefix-table.ts';
@@ -98,7 +99,7 @@ function clientTable() {
   const peerAt = (address: string, certificate: object | null = null) => ({ address, certificate }) as Peer;
   const find = (peer: Peer, fields: Record<string, string> = {}, { isStream = false, isLight = false } = {}) => {
     const metadata = { get: (name: string) => fields[name], getAll: (name: string) => [fields[name] ?? ''] };
-    return table.find({ peer, metadata } as unknown as Call, isStream, isLight);
+    return table.find(double<Call>({ peer, metadata }), isStream, isLight);
   };
   return { state, table, peerAt, find };
 }
@@ -241,7 +242,7 @@ test('a row is empty only without any amount, and a report has 100 rows and the 
 test('only a request that is slower than the twentieth of its minute can enter the list of the slowest', () => {
   const slowest = new SlowestRequests(120_000);
   const thresholds = Array.from({ length: 21 }, (_, i) => {
-    slowest.add({ tookMs: i + 1 } as never);
+    slowest.add(double({ tookMs: i + 1 }));
     return slowest.thresholdMs;
   });
   assert.deepEqual(thresholds.slice(18), [0, 1, 2]);

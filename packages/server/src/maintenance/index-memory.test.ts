@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { RequestField } from '../replica/proposals.ts';
@@ -14,7 +15,7 @@ function watch(history?: { isCompacting: boolean }, indexBytes = 10_000, voterBy
   const index = { historyBytes: 0, find: (key: Uint8Array) => Number(utf8FromBytes(key) === 'old') };
   const store = { indexBytes: 0, index, superseded: { bytes: 0 } };
   const lessor = { size: 0 };
-  const deps = { logger, lessor, history, metrics: new MetricsRegistry(), store: () => store as unknown as MvccStore };
+  const deps = { logger, lessor, history, metrics: new MetricsRegistry(), store: () => double<MvccStore>(store) };
   const voterLimits = () => ({ quotaBytes: 0, indexBytes: voterBytes });
   const memory = new IndexMemory({ ...deps, voterLimits }, { indexBytes, limitBytes: 2 * indexBytes });
   const at = (bytes: number) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import { MetricsRegistry } from '@quorate/telemetry';
 import type { MemberConfig } from '../config/config.ts';
@@ -67,7 +68,7 @@ test('if the autopilot compacts, only live data counts, but requests fail at a f
     const deps = { ...new MaintenanceSetup(), metrics: new MetricsRegistry() };
     const store = { backend: { sizeInUse: () => inUseBytes } } as MvccStore;
     const config = { quotaBytes: 1000, autopilot: {} } as MemberConfig;
-    const { quota, applyQuota } = makeQuotas(deps, config, () => store, { liveBytes: () => liveBytes } as never);
+    const { quota, applyQuota } = makeQuotas(deps, config, () => store, double({ liveBytes: () => liveBytes }));
     return [quota.allows(1), applyQuota.allows(1)];
   };
   assert.deepEqual(

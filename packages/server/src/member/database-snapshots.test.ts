@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { double } from '@quorate/base/testing';
 import { type ConfState, createConfState, createEntry, EntryType, type Progress, type RawNode } from '@quorate/raft';
 import { PackedStorage, Snapshotter } from '@quorate/replica/core';
 import { Cluster } from '@quorate/state-machine';
@@ -194,16 +195,16 @@ test('entries above the size for the log go to the file only while a follower ne
   const calls: (number | 'clear')[] = [];
   const file = { ...spilled, spillThrough: (index: number) => calls.push(index), clear: () => calls.push('clear') };
   const state = { backend: { size: () => 0 } };
-  const deps = {
+  const deps = double<DatabaseSnapshotsDeps>({
     clock: { nowMs: () => 0 },
     logger: silentLogger,
     node,
     state,
     spilled: file,
     isConnected: () => false,
-  };
+  });
   const limited = { ...options, memory: { ...memory, logBytes: 1000 } };
-  const policy = new DatabaseSnapshots(deps as unknown as DatabaseSnapshotsDeps, limited);
+  const policy = new DatabaseSnapshots(deps, limited);
   const keptAt = (appliedIndex: number, matched: number) => {
     match = matched;
     return policy.keepAfter({ appliedIndex, appliedTerm: 1, appliedBytes: appliedIndex }, three);

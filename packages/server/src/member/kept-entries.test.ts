@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createConfState } from '@quorate/raft';
 import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
 
@@ -17,7 +17,7 @@ function policyOf(options: Partial<DatabaseSnapshotsOptions> = {}, logBytes = Nu
     spillThrough: (index: number) => Object.assign(state, { file: `through ${index}` }),
     clear: () => Object.assign(state, { file: 'empty' }),
   };
-  const deps = {
+  const deps = double<DatabaseSnapshotsDeps>({
     ...{ clock, spilled, logger: silentLogger },
     skipped: {
       firstIndex: () => state.firstIndex,
@@ -27,10 +27,10 @@ function policyOf(options: Partial<DatabaseSnapshotsOptions> = {}, logBytes = Nu
     isConnected: (id: bigint) => state.connected.includes(id),
     state: {
       backend: { size: () => state.databaseBytes, commit: async () => {} },
-      cluster: { state: { members: [], removedIds: [], downgrade: {} } },
+      cluster: { state: { members: [], removedIds: [] } },
     },
-  };
-  const policy = new DatabaseSnapshots(deps as unknown as DatabaseSnapshotsDeps, {
+  });
+  const policy = new DatabaseSnapshots(deps, {
     ...{ snapshotCount: 10_000, snapshotCatchUpEntries: 5000, backendBatchIntervalMs: 100 },
     memory: { logBytes, snapshotEveryBytes: 1000 },
     ...options,
@@ -90,7 +90,7 @@ test('while all members are connected, 8 MiB of entries stay, unless a flag asks
 });
 
 test('with the autopilot, as many entries stay as the database is large', () => {
-  const { state, keptAfter } = policyOf({ autopilot: {} as never });
+  const { state, keptAfter } = policyOf({ autopilot: double({}) });
   state.databaseBytes = 128 * mebibyte;
   assert.deepEqual(
     [1, 2, 3, 4].map((step) => keptAfter(100 * step, 64 * step * mebibyte)),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { type LeaderProposals, type ProposalOutcome, RequestField } from '../replica/proposals.ts';
 import { OpenStreams } from '../services/member-context.ts';
 import { recordingLogger } from '../services/testing/scripted-call.ts';
@@ -28,7 +28,7 @@ function lead() {
     shortenEstimates: (ms: number) => effects.push(`shorten ${ms}`),
   };
   const streams = new OpenStreams();
-  const deps = {
+  const deps = double<LeadershipDeps>({
     ...{ clock, logger, expiry, streams, memberId: 1n },
     peers: { activePeers: () => 2 },
     releases: { update: (id: bigint) => state.asked.push(id), areAllQuorate: () => state.isQuorate },
@@ -41,15 +41,15 @@ function lead() {
     isSoleMember: () => state.isSoleVoter,
     successors: () => state.successors,
     startTransfer: (to: bigint) => effects.push(`${clock.nowMs()} offer ${to}`) > 0 && state.isReady,
-  };
+  });
   const options = { heartbeatMs: 100, electionMs: 1000, requestTimeoutMs: 7050, initialElectionTickAdvance: true };
-  const leadership = new Leadership(deps as unknown as LeadershipDeps, options as never);
+  const leadership = new Leadership(deps, double(options));
   const elect = (leader: bigint, term = 3) => {
     state.leader = leader;
-    leadership.roleChanged({ leader, term, isLeader: leader === 1n } as never);
+    leadership.roleChanged(double({ leader, term, isLeader: leader === 1n }));
   };
   const apply = (appliedTerm: number) =>
-    leadership.entriesApplied({ appliedTerm } as never, { isLeader: state.leader === 1n, term: 3 } as never);
+    leadership.entriesApplied(double({ appliedTerm }), double({ isLeader: state.leader === 1n, term: 3 }));
   /** Records the time at which a promise resolves, and its result. */
   const track = (promise: Promise<unknown>) =>
     void promise.then((result) => effects.push(`${clock.nowMs()} ${result ?? 'done'}`));
@@ -219,7 +219,7 @@ test('an expiry counts only if it has revoked its lease, and its span ends with 
   const counts = { expired: 0, ended: 0 };
   const expired = { add: (count: number) => Object.assign(counts, { expired: counts.expired + count }) };
   const spans = { begin: () => ({ end: () => void counts.ended++ }) };
-  revokeLeases({ proposals, expired: expired as never, spans }, [4n, 5n, 6n, 7n], {
+  revokeLeases({ proposals, expired: double(expired), spans }, [4n, 5n, 6n, 7n], {
     username: 'root',
     authRevision: 1,
   });
@@ -227,8 +227,8 @@ test('an expiry counts only if it has revoked its lease, and its span ends with 
     all.map(({ field, request, user }) => [field, etcdserverpb.LeaseRevokeRequest.decode(request).id, user]),
     [4n, 5n, 6n, 7n].map((id) => [RequestField.leaseRevoke, id, 'root']),
   );
-  for (const one of all.slice(0, 2)) one.outcome.applied({ kind: 'lease-revoke', revision: 1 } as never);
-  all[2]?.outcome.applied({ kind: 'error', symbol: 'ErrGRPCLeaseNotFound', revision: 1 } as never);
+  for (const one of all.slice(0, 2)) one.outcome.applied(double({ kind: 'lease-revoke', revision: 1 }));
+  all[2]?.outcome.applied(double({ kind: 'error', symbol: 'ErrGRPCLeaseNotFound', revision: 1 }));
   all[3]?.outcome.failed('ErrGRPCTimeout');
   assert.deepEqual(counts, { expired: 2, ended: 4 });
 });

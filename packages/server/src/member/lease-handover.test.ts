@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { delay, hasCode, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createConfState } from '@quorate/raft';
 import { type Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
@@ -32,7 +32,7 @@ function start(leases = 1) {
     const revoked: bigint[] = [];
     const expiry = new LeaseExpiry({ clock, lessor, revoke: (ids) => revoked.push(...ids) });
     const replica = { predecessor: undefined as bigint | undefined, term: 2 };
-    const cluster = { member: (id: bigint) => ({ peerUrls: [String(id)] }) } as unknown as Cluster;
+    const cluster = double<Cluster>({ member: (id: bigint) => ({ peerUrls: [String(id)] }) });
     const leasing = { lessor, expiry, peerClient: { leaseTimes } };
     const deps = { clock, logger: silentLogger, memberId, cluster, replica, ...leasing };
     const handover = new LeaseHandover(deps, electionMs);

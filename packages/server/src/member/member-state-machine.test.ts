@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { Slice, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import {
   type AnyConfChange,
   ConfChangeType,
@@ -45,9 +45,9 @@ function start() {
     },
   };
   const machine = new MemberStateMachine({
-    applier: applier as unknown as Applier,
+    applier: double<Applier>(applier),
     state: { cluster, backend, prepare: () => assert.fail('no snapshots here') },
-    node: node as unknown as RawNode,
+    node: double<RawNode>(node),
     logger: silentLogger,
     clock,
     onApplied: (_data, tookMs) => took.push(tookMs),
@@ -130,7 +130,7 @@ function observe(applier: object, more: Partial<MemberStateMachineDeps> = {}) {
     ...{ clock, logger: silentLogger, stallMs: 1000, onBatchApplied() {} },
     applier: Object.assign(applier, { advance() {} }) as unknown as Applier,
     state: { cluster: new Cluster({ backend }), backend, prepare: () => assert.fail('no snapshots here') },
-    node: { applyConfChange: () => createConfState({}) } as unknown as RawNode,
+    node: double<RawNode>({ applyConfChange: () => createConfState({}) }),
     onApplied: (_data, _tookMs, isSuccess) => events.push(['success', isSuccess]),
     notify: (event) => event(part, undefined as never, undefined as never),
     ...more,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { OpenStreams } from '../services/member-context.ts';
@@ -28,7 +28,7 @@ function watchFollower(clusterCommit: number) {
   new StallMonitor(
     {
       ...deps,
-      replica: replica as unknown as MemberReplica,
+      replica: double<MemberReplica>(replica),
       backend: () => ({}),
       appliedIndex: () => 10,
       isDiskFull: () => false,

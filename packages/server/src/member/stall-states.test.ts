@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { OpenStreams } from '../services/member-context.ts';
@@ -49,8 +49,8 @@ function watch(role: 'leader' | 'follower', electionMs = 1000) {
   const monitor = new StallMonitor(
     {
       ...{ clock, logger, serving, streams },
-      replica: replica as unknown as MemberReplica,
-      backend: () => backend as never,
+      replica: double<MemberReplica>(replica),
+      backend: () => double(backend),
       appliedIndex: () => state.applied,
       isDiskFull: () => state.isDiskFull,
       moveLeader: (to) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { emptyConfState } from '@quorate/raft';
 import { ConfChangeKind, encodeMember } from '@quorate/state-machine';
 import { HeldNetwork } from './address/held-network.ts';
@@ -25,10 +26,12 @@ function start() {
   const replica = { network, configuration: votersOf(1n, 2n, 3n) };
   let appliedIndex = 10;
   const deps = { ...setup, replica, firstPeers: [listed(4n, urlOf(4n))], appliedIndex: () => appliedIndex };
-  const peers = new ClusterPeers({
-    ...deps,
-    onFatal: (error: { code: string }) => failures.push(error.code),
-  } as unknown as ClusterPeersDeps);
+  const peers = new ClusterPeers(
+    double<ClusterPeersDeps>({
+      ...deps,
+      onFatal: (error: { code: string }) => failures.push(error.code),
+    }),
+  );
   peers.start();
   /** Applies the next entry. */
   const apply = (change: () => void) => {
@@ -121,7 +124,7 @@ test('the history has the membership of exactly each index, and begins again wit
     removedIds: [2n, 4n],
     version: undefined,
   });
-  peers.snapshotInstalled({ appliedIndex: 50 } as never, { configuration: votersOf(1n, 7n) } as never);
+  peers.snapshotInstalled(double({ appliedIndex: 50 }), double({ configuration: votersOf(1n, 7n) }));
   assert.deepEqual([at(49), at(50), connected()], [undefined, '2 2  3.7.0', '7 m7']);
 });
 

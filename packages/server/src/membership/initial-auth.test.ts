@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { authpb, etcdserverpb } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { RequestField } from '../replica/proposals.ts';
 import { enableInitialAuth, type InitialAuthDeps } from './initial-auth.ts';
 import type { EntryForm } from './versions/entry-form.ts';
@@ -15,7 +16,7 @@ function authAfter(count: number, changes = 0): InitialAuthDeps['auth'] {
     user: () => (count > 0 ? { roles: count > 2 ? ['root'] : [] } : undefined),
     role: () => (count > 1 ? {} : undefined),
   };
-  return { isEnabled: count > 3, revision: 1 + Math.min(count, 3) + changes, records: records as never };
+  return { isEnabled: count > 3, revision: 1 + Math.min(count, 3) + changes, records: double(records) };
 }
 
 /** Returns a cluster of three members, of which these have served clients. */
@@ -53,7 +54,7 @@ async function start({ form = 'v2', fate = 'applied', auth = authAfter(0), ...ch
         assert.ok(events.push(field) <= steps.length);
         requests.push(request.slice());
         if (fate === 'lost') return outcome.failed('ErrGRPCNoLeader');
-        Object.assign(auth, authAfter(steps.indexOf(field as never) + 1));
+        Object.assign(auth, authAfter((steps as readonly number[]).indexOf(field) + 1));
         if (fate === 'late') outcome.failed('ErrGRPCUserAlreadyExist');
         else outcome.applied({ kind: 'auth-done', revision: 1 });
       },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { Metadata } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
@@ -63,7 +64,7 @@ test('calls are measured according to the configuration', () => {
 test('the number of client versions is limited', () => {
   const registry = new MetricsRegistry();
   const counterOf = clientRequests(registry);
-  const metadataOf = (version: string) => ({ get: () => version }) as unknown as Metadata;
+  const metadataOf = (version: string) => double<Metadata>({ get: () => version });
   counterOf(new Metadata([]), true).add(1);
   for (let i = 0; i < 100; i++) counterOf(metadataOf(`v${i}`), false).add(1);
   const lines = linesOf(registry, /client_requests/);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberInfo } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Contents, Copy, OtherMember } from '@quorate/recovery';
 import { type Instance, instanceText, unknownInstance } from '@quorate/storage';
@@ -35,7 +36,7 @@ function filesWith(changes: Partial<Contents> = {}, state: Copy['state'] = { kin
     members: [stranger, served],
     ...changes,
   };
-  return { state, contents } as unknown as Copy;
+  return double<Copy>({ state, contents });
 }
 
 const noFiles = filesWith(

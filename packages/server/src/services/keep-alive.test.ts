@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { StreamCall } from '@quorate/transport';
 import { KeepAliveStream } from './keep-alive.ts';
 import type { LeaderLeases, LeaseResult } from './leader-leases.ts';
@@ -47,17 +48,13 @@ function makeStream() {
     appliedTerm: () => 1,
     revision: () => 1,
     isLeaderLost: () => false,
-    serving: { kind: 'serving' },
+    serving: { kind: 'serving' as 'serving' | 'stalled' },
     access: { isAuthEnabled: false, waitForToken: () => true },
   };
   const renew = (id: bigint) =>
     id < 10n ? found(Number(id)) : new Promise<LeaseResult<number>>((resolve) => pending.set(id, resolve));
-  const leases = { renew, activePerStreamMax: 32 };
-  new KeepAliveStream(
-    call as unknown as StreamCall,
-    member as unknown as MemberContext,
-    leases as unknown as LeaderLeases,
-  );
+  const leases = double<LeaderLeases>({ renew, activePerStreamMax: 32 });
+  new KeepAliveStream(double<StreamCall>(call), double<MemberContext>(member), leases);
   const { LeaseKeepAliveRequest } = etcdserverpb;
   return {
     log,

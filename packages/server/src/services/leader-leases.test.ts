@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { LeaderConfirmation } from '@quorate/replica/core';
 import { type Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
@@ -29,7 +29,7 @@ function start() {
   const peerClient = { ...noPeerClient };
   peerClient.renewLease = async () => ({ kind: 'found', lease: 7 });
   const member = (id: bigint) => (id === 0n ? undefined : { id, peerUrls: ['http://leader'] });
-  const cluster = { member } as unknown as Cluster;
+  const cluster = double<Cluster>({ member });
   const releases = { areAllQuorate: () => !state.hasEtcd };
   const leases = new LeaderLeases(
     {

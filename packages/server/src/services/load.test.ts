@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GrpcStatus, loadMethods, services } from '@quorate/api';
 import { Deferred, utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { SizeScans } from '../load/size-scans.ts';
 import { startTimed } from '../member/testing/timed-cluster.ts';
 import { activeCallsMax, registerLoad } from './load.ts';
@@ -66,7 +67,7 @@ test('two scans run at a time, also after others have ended, and a scan ends whe
     assert.match(`${await Promise.race([scans, ''])}`, /^measured,.*was cancelled,measured,measured$/);
   }
   const replaced = measure();
-  state.store = {} as never;
+  state.store = double({});
   await clock.settleAsync();
   assert.match(await replaced, /a snapshot has replaced/);
 });
@@ -80,7 +81,7 @@ test('the number of active calls is limited, and a caller that loses its role me
   const sizes = { measure: () => Promise.reject(new Error('unexpected')) };
   registerLoad(server.grpc, leader.member, {
     sizes,
-    cluster: { report: () => ready.promise.then(() => ({}) as never) },
+    cluster: { report: () => ready.promise.then(() => double({})) },
   });
   const calls = Array.from({ length: activeCallsMax + 1 }, (_, i) => server.open(Report, {}, i === 0 ? al : root));
   await leader.call(UserRevokeRole, { name: 'al', role: 'root' }, root);

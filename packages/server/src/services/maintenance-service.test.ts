@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { concatBytes, latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { MessageType } from '@quorate/raft';
 import { peerUrlOf, startTimed } from '../member/testing/timed-cluster.ts';
 import { etcdVersion } from '../version.ts';
@@ -50,7 +51,7 @@ test('only the requests that list, raise or disarm an alarm add an entry', async
   ] as const;
   for (const [action, alarm, alarms, entries] of table) {
     const before = leader.member.lastIndex();
-    const response = await leader.call(Alarm, { action: action as never, alarm, memberId: 5n });
+    const response = await leader.call(Alarm, { action: double(action), alarm, memberId: 5n });
     assert.deepEqual([response.alarms.length, leader.member.lastIndex() - before], [alarms, entries]);
   }
 });
@@ -148,7 +149,7 @@ test('a downgrade is validated, enabled and cancelled, and other members can ask
   const { cluster, leader } = await startTimed(t);
   const { VALIDATE, ENABLE, CANCEL } = DowngradeAction;
   const after = async (action: number, version = '') => {
-    const { status, responses } = await leader.finish(Downgrade, { action: action as never, version });
+    const { status, responses } = await leader.finish(Downgrade, { action: double(action), version });
     const isEnabled = await cluster.wait(leader.member.peerRequestHandler.isDowngradeEnabled());
     return [status === 'OK' ? responses[0]?.version.replace(/[67]$/, 'x') : status, isEnabled];
   };

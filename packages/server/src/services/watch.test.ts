@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { etcdserverpb, services } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
 import { emptyBytes, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import type { StreamOptions, WatchCreate, WatchHub, WatchOutput } from '@quorate/state-machine';
+import { double } from '@quorate/base/testing';
+import type { Identity, StreamOptions, WatchCreate, WatchHub, WatchOutput } from '@quorate/state-machine';
 import { createGrpcServer, type GrpcServer, type StreamCall, type StreamHandler } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
 import { type MemberContext, OpenStreams } from './member-context.ts';
@@ -19,7 +20,7 @@ function serveWatches(server: GrpcServer) {
   let resume: (() => void) | undefined;
   let isApplied = false;
   let isBacklogged = false;
-  const hub = {
+  const hub = double<WatchHub>({
     openStream: (output: WatchOutput, { authorize }: StreamOptions) => {
       output.onDrain(() => {
         isBacklogged = false;
@@ -38,7 +39,7 @@ function serveWatches(server: GrpcServer) {
         close: () => log.push('close'),
       };
     },
-  };
+  });
   const access = {
     waitForToken: (_call: unknown, then: () => void) => {
       if (!isApplied) resume = then;
@@ -46,11 +47,17 @@ function serveWatches(server: GrpcServer) {
     },
     permissions: { checkRange: (_identity: unknown, key: Uint8Array) => errors[utf8FromBytes(key)] },
     guardParts: () => () => {},
-    authorize: (_call: unknown, check: (identity: unknown) => unknown) => check({}),
+    authorize: <Result>(_call: unknown, check: (identity: Identity) => Result) => check(double({})),
   };
   const streams = new OpenStreams();
-  const member = { streams, access, serving: { kind: 'serving' }, isLearner: () => false, isLeaderLost: () => false };
-  registerWatch(server, member as unknown as MemberContext, hub as unknown as WatchHub);
+  const member = double<MemberContext>({
+    streams,
+    access,
+    serving: { kind: 'serving' },
+    isLearner: () => false,
+    isLeaderLost: () => false,
+  });
+  registerWatch(server, member, hub);
   const apply = () => {
     isApplied = true;
     resume?.();
@@ -89,11 +96,13 @@ async function sendOverSocket(t: TestContext, keys: readonly string[]) {
 /** Opens a stream on a mock of the transport. */
 function openStream() {
   const handlers: StreamHandler[] = [];
-  const server = { registerStream: (_path: string, handler: StreamHandler) => handlers.push(handler) };
-  const { log, streams, apply } = serveWatches(server as unknown as GrpcServer);
+  const server = double<GrpcServer>({
+    registerStream: (_path: string, handler: StreamHandler) => handlers.push(handler),
+  });
+  const { log, streams, apply } = serveWatches(server);
   const events = new EventEmitter();
   const send = (bytes: Uint8Array) => events.emit('message', bytes);
-  const call = {
+  const call = double<StreamCall>({
     metadata: new Map(),
     onDrain: (callback: () => void) => events.on('drain', callback),
     onEnd() {},
@@ -103,8 +112,8 @@ function openStream() {
     pause: () => log.push('pause'),
     resume: () => log.push('resume'),
     fail: (_code: number, message: string) => log.push(`fail ${message}`),
-  };
-  handlers[0]?.(call as unknown as StreamCall);
+  });
+  handlers[0]?.(call);
   return {
     log,
     streams,
@@ -124,7 +133,7 @@ function openStream() {
   };
 }
 
-const errors: Readonly<Record<string, string>> = {
+const errors: Readonly<Record<string, ErrorSymbol>> = {
   denied: 'ErrGRPCPermissionDenied',
   old: 'ErrGRPCAuthOldRevision',
   nobody: 'ErrGRPCUserEmpty',

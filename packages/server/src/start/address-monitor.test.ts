@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import type { Member } from '../member/member.ts';
@@ -20,7 +20,7 @@ function monitor(url = advertised, withoutPeers = false) {
     await clock.advanceAsync(seconds * 1000);
     return logger.takeProblems().length;
   };
-  return { clock, resolver, warningsAfter, addresses: new AddressMonitor(member as unknown as Member, resolver) };
+  return { clock, resolver, warningsAfter, addresses: new AddressMonitor(double<Member>(member), resolver) };
 }
 
 test('a member warns of each other URL in the member list at once, and again after a minute', async () => {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { restartCode } from '@quorate/autopilot';
 import { CodedError, Deferred } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { type MemberConfig, makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import type { RunningMember, StartOptions } from './running-member.ts';
@@ -28,7 +29,7 @@ async function supervise(options: Partial<StartOptions> = {}) {
       events.push(`${graceful ? 'stop' : 'close'} ${id}`);
       scene.duringStop();
     };
-    const member = { memberId: BigInt(id), clientUrls: ['http://127.0.0.1:4000'], stop } as unknown as RunningMember;
+    const member = double<RunningMember>({ memberId: BigInt(id), clientUrls: ['http://127.0.0.1:4000'], stop });
     given.onReady?.(member);
     return member;
   };

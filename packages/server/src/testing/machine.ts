@@ -12,6 +12,7 @@ import {
   utf8FromBytes,
   utf8ToBytes,
 } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { Database, type WriteTransaction } from '@quorate/bbolt';
 import { describeFindings, planRecovery } from '@quorate/recovery';
 import { ConfChangeKind, encodeMember } from '@quorate/state-machine';
@@ -51,7 +52,7 @@ class FailingDisk extends MemoryDisk {
 
 function clientOf(member: Member) {
   const propose = (field: number, request: Uint8Array) =>
-    new Promise((applied, failed) => member.proposals.propose(field as never, request, { applied, failed }));
+    new Promise((applied, failed) => member.proposals.propose(double(field), request, { applied, failed }));
   const { CompactionRequest, DeleteRangeRequest, TxnRequest, AuthUserAddRequest, AuthUserGrantRoleRequest } =
     etcdserverpb;
   return {
@@ -156,10 +157,10 @@ export class Machine {
     const deps = {
       ...memberDeps(this.disk, new SeededRandom(2)),
       onFatal() {},
-      probe: async () => 'refused',
-      withMembership: assert.fail,
+      probe: async () => 'refused' as const,
+      withMembership: () => assert.fail('no member runs'),
     };
-    const recovery = new MemberRecovery(deps as never, { ...makeConfig(parseArguments(this.flags)), tuning }, options);
+    const recovery = new MemberRecovery(double(deps), { ...makeConfig(parseArguments(this.flags)), tuning }, options);
     try {
       const findings = await recovery.examine();
       const verdict = planRecovery(findings);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorSymbolOf } from '@quorate/api';
 import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { Call } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { CapacityCheck, type CapacityCheckDeps } from './capacity-check.ts';
@@ -23,7 +23,7 @@ function start(waitingWritesBytes: number, lack: 'memory' | 'space' = 'memory') 
   const write = (text: string, peer = {}, field: number = RequestField.put) => {
     const call = { peer, cancelled: false, fail: (_: number, message: string) => results.push(errorSymbolOf(message)) };
     const request = utf8ToBytes(text);
-    admission.admit(call as unknown as Call, field, request, (bytes) => results.push(utf8FromBytes(bytes)));
+    admission.admit(double<Call>(call), field, request, (bytes) => results.push(utf8FromBytes(bytes)));
     request.fill(0);
     return call;
   };

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb, type Init, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { startTimed } from '../member/testing/timed-cluster.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { type CallSettings, ScriptedCall } from '../services/testing/scripted-call.ts';
@@ -27,18 +28,20 @@ async function startFilled(t: TestContext) {
     const call = new ScriptedCall(Txn, settings);
     const outcome = { extraBytes: 0, applied() {}, failed() {} };
     let isAdmitted = false;
-    const writes = new WritePipeline({
-      ...{ access: member.access, auth: member.access, serving: member.serving, budget: member.memory },
-      ...{ quota: member.quota, compatibility: { inspects: () => false }, capacity: { isOpen: true } },
-      store: () => member.store,
-      replica: { pendingProposals: 0 },
-      proposals: {
-        propose: () => {
-          isAdmitted = true;
+    const writes = new WritePipeline(
+      double<WritePipelineDeps>({
+        ...{ access: member.access, auth: member.access, serving: member.serving, budget: member.memory },
+        ...{ quota: member.quota, compatibility: { inspects: () => false }, capacity: { isOpen: true } },
+        store: () => member.store,
+        replica: { pendingProposals: 0 },
+        proposals: {
+          propose: () => {
+            isAdmitted = true;
+          },
         },
-      },
-      ...changes,
-    } as unknown as WritePipelineDeps);
+        ...changes,
+      }),
+    );
     const reads = TxnRequest.create({ success: operations });
     writes.admit({ call, field: RequestField.txn, request: new Uint8Array(), outcome, reads });
     assert.equal(isAdmitted, call.status === 'open');

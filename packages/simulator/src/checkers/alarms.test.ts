@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import type { TimedEntry } from '../history/history.ts';
 import { type AlarmCauses, checkAlarms } from './alarms.ts';
 
@@ -9,7 +10,7 @@ const { AlarmAction, AlarmType } = etcdserverpb;
 function logOf(...alarms: { action: number; memberId: bigint; alarm: number }[]): TimedEntry[] {
   return alarms.map((alarm, i) => {
     const request = etcdserverpb.InternalRaftRequest.create({
-      alarm: etcdserverpb.AlarmRequest.create(alarm as never),
+      alarm: etcdserverpb.AlarmRequest.create(double(alarm)),
     });
     return { index: i + 1, term: 1, data: etcdserverpb.InternalRaftRequest.encode(request), appliedMs: 100 * i };
   });

@@ -425,6 +425,33 @@ test('a closed stream sends nothing and leaves no watchers in the hub', () => {
   assert.deepEqual([hub.watcherBytes, hub.states.synced.size, hub.states.waiting.size], [0, 0, 0]);
 });
 
+for (const [name, options, keysPerRevision] of [
+  ['has read events and has not sent them', { changesPerSliceMax: 6 }, 1],
+  ['has sent a part of its events', { changesPerSliceMax: 6, revisionsPerBatchMax: 2 }, 1],
+  ['reads long revisions', { changesPerSliceMax: 2, changesPerStepMax: 2 }, 5],
+] as const) {
+  test(`a watcher gets each event once if a snapshot arrives while its catch-up ${name}`, () => {
+    for (let turns = 1; turns <= 8; turns++) {
+      const { store, clock, output, stream, hub } = start({ options });
+      const keys = Array.from({ length: keysPerRevision }, (_, i) => `foo${i}`);
+      const write = (target: NaiveStore) => target.write(keys.map((key) => ({ put: key, value: 'v' })));
+      for (let i = 0; i < 30; i++) write(store);
+      stream.create(createRequest({ key: 'foo', rangeEnd: 'fop', startRevision: 2 }));
+      for (let i = 0; i < turns; i++) clock.turn();
+      assert.equal(stream.syncedCount, 0);
+      const snapshot = store.copy();
+      write(snapshot);
+      hub.restore(snapshot);
+      clock.settle();
+      assert.deepEqual(
+        output.read().flatMap(({ events }) => events.map(({ keyValue }) => nameOf(keyValue))),
+        Array.from({ length: 31 }, (_, i) => keys.map((key) => `${key}@${i + 2}`)).flat(),
+        `after ${turns} turns`,
+      );
+    }
+  });
+}
+
 test('watchers resume where they stopped after the snapshot of a leader', () => {
   const { store, clock, output, stream, hub } = start();
   stream.create(createRequest());

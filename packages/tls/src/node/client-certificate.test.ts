@@ -59,6 +59,20 @@ test('a name that contains a separator counts as one name of its own kind', () =
   });
 });
 
+for (const [name, inCertificate, allowedHost] of [
+  ['further labels at its end', 'a.example', 'a.example.org'],
+  ['further labels at its end, beside a wildcard', '*.a.example', 'x.a.example.org'],
+  ['further letters at its end', 'a.example', 'a.examples'],
+  ['a further label at its start', 'a.example', 'x.a.example'],
+  ['further letters at its start', 'a.example', 'xa.example'],
+] as const) {
+  test(`a host name and the same name with ${name} do not match`, () => {
+    const allows = (host: string, other: string) =>
+      isAllowed({ allowedCommonNames: [], allowedHostnames: [host] }, certificate([other], undefined));
+    assert.deepEqual([allows(allowedHost, inCertificate), allows(inCertificate, allowedHost)], [false, false]);
+  });
+}
+
 test('allowed common names match exactly, and allowed host names match wildcards and addresses, but no common names', () => {
   const allowed = (hosts: readonly string[], commonName: string | undefined, lists: object) =>
     isAllowed({ allowedCommonNames: [], allowedHostnames: [], ...lists }, certificate(hosts, commonName));

@@ -1,4 +1,5 @@
 // Has one handshake for each decision of the guard. The long tests have the variants.
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -6,6 +7,7 @@ import { type AddressInfo, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { type LogFields, type Refusals, silentLogger } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { Authority, CertificateFolder } from '../testing/authority.ts';
 import { authority, type Issued, leaf, unknownExtension } from '../testing/shape-builder.ts';
 import { tlsSettings } from '../testing/tls-settings.ts';
@@ -144,7 +146,7 @@ test('a server closes a connection beyond 8192 pending ones, and reports it as a
   for (const hasRefusals of [true, false]) {
     const reports: unknown[] = [];
     const logger = { ...silentLogger, warn: (_: string, fields?: LogFields) => void reports.push(fields?.error) };
-    const refusals = { report: (limit: string) => void reports.push(limit) } as unknown as Refusals;
+    const refusals = double<Refusals>({ report: (limit: string) => void reports.push(limit) });
     const server = createServer(material.serverOptions);
     guardServer(server, material, { logger, endpoint: 'client', refusals: hasRefusals ? refusals : undefined });
     // A closed connection waits like any other, and then needs no handshake.

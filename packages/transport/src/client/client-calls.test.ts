@@ -189,6 +189,20 @@ test('a refused call is sent again completely, and keeps its deadline', () => {
   assert.deepEqual(harness.exchange(), ['ok 0']);
 });
 
+// A server may have applied a write before it resets the stream. Only REFUSED_STREAM promises that it has not.
+for (const [name, code] of Object.entries({ ...Http2Code, unknown: 0xff })) {
+  if (code === Http2Code.refusedStream) continue;
+  test(`a call whose stream is reset with ${name} is neither sent again nor reported as unprocessed`, () => {
+    const harness = new ClientHarness();
+    const ends: unknown[] = [];
+    harness.client.unaryCallback('/a', zeros(0), {}, (status, _text, _response, why) => ends.push([status > 0, why]));
+    harness.clock.settle();
+    harness.exchange(settings);
+    assert.deepEqual(harness.exchange(reset(1, code)), []);
+    assert.deepEqual(ends, [[true, undefined]]);
+  });
+}
+
 test('a call is reported as unprocessed only if it was unsent or refused, or if a proxy says so in its trailer', () => {
   const call = (harness: ClientHarness) => {
     const report: string[] = [];

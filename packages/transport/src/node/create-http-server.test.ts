@@ -4,6 +4,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import type { Refusals } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { createHttpServer, type HttpServer } from './create-http-server.ts';
 
 describe('an HTTP/1 server', () => {
@@ -17,7 +18,7 @@ describe('an HTTP/1 server', () => {
       headersTimeoutMs: 10_000,
       idleConnectionsMax: 2,
       idleKeptMs: 0,
-      refusals: { report: (limit: string) => void refused.push(limit) } as unknown as Refusals,
+      refusals: double<Refusals>({ report: (limit: string) => void refused.push(limit) }),
       shouldUpgrade: (message) => message.headers.upgrade === 'websocket',
       onUpgrade: (message, socket) => socket.end(`upgraded ${message.url} ${message.headers.host}`),
       onRequest: (message, response) => {

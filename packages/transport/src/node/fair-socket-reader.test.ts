@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { double } from '@quorate/base/testing';
 import { FairSocketReader, runFairly } from './fair-socket-reader.ts';
 
 /** Returns sockets without a network. Time passes only while their data is processed. */
@@ -22,7 +23,7 @@ async function start(t: TestContext) {
       pause: () => Object.assign(socket, { isFlowing: false }),
       resume: () => Object.assign(socket, { isFlowing: true }),
     });
-    const reader = new FairSocketReader(socket as unknown as Socket);
+    const reader = new FairSocketReader(double<Socket>(socket));
     reader.read((bytes) => {
       events.push(`${name} ${bytes.length}`);
       assert.ok(bytes.every((byte) => byte === 1));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Metrics, noMetrics } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { SettingId } from '../http2/constants.ts';
 import { CountedSource } from '../testing/counted-source.ts';
 import {
@@ -153,10 +154,10 @@ test('an observed unary call passes each end on, and reports it once with the si
 test('an observed call passes notes on, and declines a source that its inner call cannot send', () => {
   const seen: unknown[] = [];
   const inner = { onCancel() {}, note: (facts: object) => seen.push(facts) };
-  const call = new ObservedUnaryCall(inner as unknown as UnaryCall, (end) => seen.push(end));
+  const call = new ObservedUnaryCall(double<UnaryCall>(inner), (end) => seen.push(end));
   call.onNote = (facts) => seen.push(facts);
   call.note({ a: 1 });
-  const stream = new ObservedStreamCall(inner as unknown as StreamCall, assert.ifError, assert.ifError);
+  const stream = new ObservedStreamCall(double<StreamCall>(inner), assert.ifError, assert.ifError);
   assert.deepEqual([call.replySource(new CountedSource(1)), stream.writeSource(new CountedSource(1))], [false, false]);
   assert.deepEqual(seen, [{ a: 1 }, { a: 1 }]);
 });
@@ -223,8 +224,8 @@ test('the wrapper of a server runs around unary and stream handlers', () => {
 
 test('an observed call has the properties of the call that it wraps', () => {
   const names = ['path', 'metadata', 'peer', 'parent', 'refusals', 'budget', 'meter', 'deadlineMs'] as const;
-  const inner = { ...Object.fromEntries(names.map((name) => [name, name])), onCancel() {} };
-  const observed = new ObservedUnaryCall(inner as unknown as UnaryCall, () => {});
+  const inner = double<UnaryCall>({ ...Object.fromEntries(names.map((name) => [name, name])), onCancel() {} });
+  const observed = new ObservedUnaryCall(inner, () => {});
   assert.deepEqual(
     names.map((name) => observed[name]),
     names,

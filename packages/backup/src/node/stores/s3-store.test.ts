@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { describe, it, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
 import { Deferred, silentLogger } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { S3Client, S3Request } from './s3-client.ts';
 import { defaultS3Limits } from './s3-limits.ts';
 import { partsMax, upload } from './s3-upload.ts';
@@ -272,7 +273,7 @@ describe('a multipart upload', () => {
   it('sends parts of one size, as R2 demands, and fails beyond the last part', async () => {
     const sizes = new Set<number | undefined>();
     // Ten thousand real requests would take too long.
-    const client = {
+    const client = double<S3Client>({
       signal: new AbortController().signal,
       limits: { partBytes: 2 },
       failure: (_: S3Request, error: Error) => error,
@@ -280,7 +281,7 @@ describe('a multipart upload', () => {
         if (method === 'PUT') sizes.add(body?.length);
         return { headers: {}, xml: tag('UploadId', 'id') };
       },
-    } as unknown as S3Client;
+    });
     await upload(client, 'a', new Uint8Array(partsMax * 2));
     assert.deepEqual([...sizes], [2]);
     await assert.rejects(upload(client, 'a', new Uint8Array(partsMax * 2 + 1)), /more than 10000 parts/);

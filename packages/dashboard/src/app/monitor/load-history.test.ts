@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LoadMember } from '@quorate/api';
+import { double } from '@quorate/base/testing';
 import { historyMs, LoadHistory } from './load-history.ts';
 
 const reporting = (id: string, ...seconds: number[]) =>
-  ({
+  double<LoadMember>({
     id,
     state: 'reporting',
     load: { timeMs: 1_000 * Math.max(...seconds), history: seconds.map((second) => ({ timeMs: 1_000 * second })) },
-  }) as unknown as LoadMember;
+  });
 const counts = (history: LoadHistory, id?: string) =>
   history
     .moments(id)

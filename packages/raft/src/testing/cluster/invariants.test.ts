@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { Raft } from '../../core/raft.ts';
 import { createEntry, EntryType } from '../../entry.ts';
 import { createMessage, MessageType } from '../../message.ts';
@@ -33,7 +34,7 @@ function raftWith(lastIndex: number, committed: number, offset = lastIndex + 1):
     term: () => 1,
     hasPendingSnapshot: () => false,
   };
-  return { id: 1n, term: 1, log } as unknown as Raft;
+  return double<Raft>({ id: 1n, term: 1, log });
 }
 
 test('a stored term or commit index must not decrease, and a stored vote must not change', () => {
@@ -52,7 +53,7 @@ test('a node gives one durable vote in a term, and a term has one leader', () =>
   elections.beforeSendingVote(vote(1n), { term: 2, vote: 1n, commit: 0 });
   assert.throws(() => elections.beforeSendingVote(vote(2n), { term: 2, vote: 2n, commit: 0 }), /two votes/);
   assert.throws(() => elections.beforeSendingVote(vote(1n), { term: 2, vote: 0n, commit: 0 }), /vote not durable/);
-  const leader = (id: bigint, term: number) => ({ id, term, role: { state: StateType.Leader } }) as unknown as Raft;
+  const leader = (id: bigint, term: number) => double<Raft>({ id, term, role: { state: StateType.Leader } });
   const config = { voters: [1n, 3n], votersOutgoing: [] };
   const becomesLeader = (id: bigint, term: number) => () =>
     elections.checkLeader(leader(id, term), config, { term, vote: id, commit: 0 });
@@ -64,10 +65,10 @@ test('a node gives one durable vote in a term, and a term has one leader', () =>
 test('a node must follow a higher term and the leader of its own term', () => {
   const candidate = { id: 1n, term: 2, vote: 1n, lead: 0n, role: { state: StateType.Candidate }, settings: {} };
   const after = (type: MessageType, term: number) => () =>
-    checkFigure2(candidate as unknown as Raft, createMessage({ type, from: 2n, term }), 2, 1n);
+    checkFigure2(double<Raft>(candidate), createMessage({ type, from: 2n, term }), 2, 1n);
   assert.throws(after(MessageType.MsgAppResp, 3), /higher term ignored/);
   assert.throws(after(MessageType.MsgApp, 2), /leader ignored/);
-  const inNextTerm = { ...candidate, term: 3 } as unknown as Raft;
+  const inNextTerm = double<Raft>({ ...candidate, term: 3 });
   const preVote = createMessage({ type: MessageType.MsgPreVote });
   assert.throws(() => checkFigure2(inNextTerm, preVote, 2, 1n), /pre-vote binds/);
   after(MessageType.MsgApp, 1)();
@@ -90,7 +91,7 @@ test('committed entries must not change, and must be applied unchanged', () => {
   assert.equal(log.commitMoved(raftWith(3, 2), 1), true);
   assert.equal(log.commitMoved(raftWith(3, 2), 1), false);
   const withOtherTerm = { ...raftWith(3, 2), log: { committed: 2, term: () => 2 } };
-  assert.throws(() => log.commitMoved(withOtherTerm as never, 1), /safety/);
+  assert.throws(() => log.commitMoved(double(withOtherTerm), 1), /safety/);
   log.beforeApplying(entry(1, 2), disk);
   assert.throws(() => log.beforeApplying(entry(1, 2, 7), disk), /state machine safety/);
   assert.throws(() => log.beforeApplying(entry(1, 3), disk), /applied early/);
@@ -111,9 +112,12 @@ test('the indexes of a log must be in order, and entries that count as stored mu
 
 test('the quorums of successive configurations must overlap, and all nodes must have the same configuration', () => {
   const membership = new MembershipInvariants();
-  const node = { id: 1n, raft: undefined, disk: { confState: createConfState({ voters: [1n, 2n, 3n] }) } };
-  const apply = (index: number, ...voters: bigint[]) =>
-    membership.applied(node as unknown as SimulatedNode, index, createConfState({ voters }));
+  const node = double<SimulatedNode>({
+    id: 1n,
+    raft: undefined,
+    disk: { confState: createConfState({ voters: [1n, 2n, 3n] }) },
+  });
+  const apply = (index: number, ...voters: bigint[]) => membership.applied(node, index, createConfState({ voters }));
   apply(2, 1n, 2n);
   assert.equal(membership.mayBeStuck, false);
   assert.throws(() => apply(2, 1n, 3n), /configurations differ/);
@@ -125,7 +129,7 @@ test('a Ready must respect the size limits', () => {
   const ready = (committedEntries: Ready['committedEntries'], messages: Ready['messages']) =>
     ({ committedEntries, messages }) as Ready;
   const append = createMessage({ type: MessageType.MsgApp, entries });
-  const options = { maxCommittedSizePerReady: 10, maxSizePerMsg: 10 } as never;
+  const options = double<Parameters<typeof checkLimits>[1]>({ maxCommittedSizePerReady: 10, maxSizePerMsg: 10 });
   assert.throws(() => checkLimits(ready(entries, []), options), /limit: too much to apply/);
   assert.throws(() => checkLimits(ready([], [append]), options), /limit: too large a MsgApp/);
   checkLimits(ready(entries.slice(1), []), options);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { countCommands, EntryKind, entryEncoder, type OpenSession, readBatchHeader } from '../format/entries.ts';
 import { ItemTag, jsonItem, parseJson } from '../format/items.ts';
 import { errorResult, type StoredResult } from '../format/values.ts';
@@ -22,7 +23,7 @@ function setUp() {
       ? openings.push(parseJson(request))
       : batches.push(entryEncoder.encode(kind, request, 0, 0, undefined));
   const [loop, guard] = [{ leader: 2n, propose }, { isComplete: true }];
-  const deps = { loop, guard, state: { cluster, initialDigest: 5 } } as unknown as CommandSenderDeps;
+  const deps = double<CommandSenderDeps>({ loop, guard, state: { cluster, initialDigest: 5 } });
   const sender = new CommandSender(setup.context, deps);
   const calls = new Calls(setup.clock, () => '');
   const outcomes: unknown[] = [];

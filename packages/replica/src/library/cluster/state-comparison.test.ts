@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { ReplicaOptions } from '../api.ts';
 import { ClusterState } from '../state/cluster-state.ts';
 import { Membership } from '../state/membership.ts';
@@ -18,7 +19,7 @@ function setUp(options: Partial<ReplicaOptions> = {}, members = [1, 2, 3].map((i
   const state = { cluster, appliedIndex: 9, lastSnapshot: { bytes: 0 } };
   const { version } = setup.context.settings;
   const describe = (): Description => descriptionOf(1, { version, digest: comparison.digest });
-  const deps = { loop, state, describe } as unknown as ClusterTaskDeps;
+  const deps = double<ClusterTaskDeps>({ loop, state, describe });
   const comparison = new StateComparison(setup.context, deps);
   const digest = async () => {
     comparison.takeDigest();

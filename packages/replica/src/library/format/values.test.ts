@@ -22,10 +22,8 @@ test('a codec gets bytes of its own, and must return bytes', () => {
   const item = encodeValue(codec, {}, 'command');
   decodeValue(codec, item, 'command');
   assert.deepEqual([...item.bytes], [1]);
-  assert.throws(
-    () => encodeValue({ ...codec, encode: () => 'text' as never }, {}, 'command'),
-    /must return a Uint8Array/,
-  );
+  // @ts-expect-error
+  assert.throws(() => encodeValue({ ...codec, encode: () => 'text' }, {}, 'command'), /must return a Uint8Array/);
 });
 
 test('a result that cannot be copied fails its call, although the command is applied', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { RawNode } from '@quorate/raft';
 import { defaultLimits, type ReplicaLimits } from '../contract.ts';
 import type { FailureName } from '../outcomes.ts';
@@ -34,7 +34,7 @@ export function makeWriteTurns(options: Partial<WriteTurnsOptions & ReplicaLimit
     { ...proposerDeps(), encoder: { encode } },
     { requestTimeoutMs, requestBytesMax: zeros.length },
   );
-  const node = { proposeBatch: () => undefined, basicStatus: () => ({ hardState: { term: 1 } }) } as unknown as RawNode;
+  const node = double<RawNode>({ proposeBatch: () => undefined, basicStatus: () => ({ hardState: { term: 1 } }) });
   const turns: WriteTurns<number, FailureName, never> = new WriteTurns(
     {
       clock,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SeededRandom, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createMessage, MessageType } from '@quorate/raft';
 import type { MemberInfo } from '@quorate/state-machine';
 import { encodeInstanceMessage, type InstanceReport } from '../instance/instance-protocol.ts';
@@ -19,7 +19,7 @@ const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3
 /** Starts member 1, whose log ends with entry 10 of term 3. Its list has member 2 at `other`. */
 async function start(advertised: string, processes: Record<string, Process>, listenUrl = advertised) {
   const clock = new ManualClock();
-  const members = [listed, other].map((url, i) => ({ id: BigInt(i + 1), peerUrls: [url] }) as unknown as MemberInfo);
+  const members = [listed, other].map((url, i) => double<MemberInfo>({ id: BigInt(i + 1), peerUrls: [url] }));
   const [failures, streams, raft] = [[] as unknown[], new Set<bigint>(), { leader: 0n }];
   const instanceAt = async (url: string) => {
     const process = processes[url];

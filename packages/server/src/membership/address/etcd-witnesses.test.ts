@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createMessage, MessageType } from '@quorate/raft';
 import type { MemberInfo } from '@quorate/state-machine';
 import { EtcdWitnesses } from './etcd-witnesses.ts';
 
 /** Returns member 1 with the peer URL and the client URL of these machines. */
 const at = (peer: string, client = peer) =>
-  ({
+  double<MemberInfo>({
     id: 1n,
     peerUrls: [`http://${peer}:2380`],
     clientUrls: client ? [`http://${client}:2379`] : [],
-  }) as unknown as MemberInfo;
+  });
 
 /** Starts member 1 on the machine `a`, and connects it to member 2, which runs etcd. */
 async function start(inDirectory: MemberInfo, inEtcd: MemberInfo | undefined) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { attempt, CodedError } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import type { DirectoryState } from '@quorate/recovery';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
@@ -58,7 +59,7 @@ test('a seat of a recovery gives the identity, with the other members as peers',
   const members = [listed(1n, 'u1'), listed(2n, 'u2')];
   const first = { memberId: 2n, clusterId: 9n, instance: undefined, bootstrap: undefined, firstPeers: [members[0]] };
   assert.deepEqual(
-    [firstStartOfSeat(join), firstStartOfSeat({ ...join, seat: { memberId: 2n, members } as never })],
+    [firstStartOfSeat(join), firstStartOfSeat({ ...join, seat: double({ memberId: 2n, members }) })],
     [undefined, first],
   );
 });

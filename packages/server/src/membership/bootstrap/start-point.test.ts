@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8ToBytes } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import {
   ConfChangeType,
   createConfChange,
@@ -53,7 +54,7 @@ test('a restart reads the log from the newest snapshot that has what the databas
       metadata: { index: fileIndex, term: 2, confState: votersOf(5n) },
       data: encodeV2Store(stored),
     };
-    const { index, confState, membership } = chooseStart({ record, file } as never, backend, logger);
+    const { index, confState, membership } = chooseStart(double({ record, file }), backend, logger);
     const text = `from ${index} with voters ${confState.voters} and members ${membership?.members.map(({ id }) => id)}`;
     assert.equal(warnings.length > 0 ? `${text}, warning` : text, expected);
   }

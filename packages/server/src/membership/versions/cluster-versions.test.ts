@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { ClusterVersions } from './cluster-versions.ts';
@@ -36,7 +37,7 @@ test('a member publishes at the first event at which it knows a leader and may p
       ] as const
     ).map(([leader, mayPublish]) => {
       state.mayPublish = mayPublish;
-      versions[event]({ leader } as never, { leader } as never);
+      versions[event](double({ leader }), double({ leader }));
       return setup.proposed.length;
     });
     assert.deepEqual(counts, [0, 0, 1]);
@@ -58,7 +59,7 @@ test('a leader checks the cluster version once in each term, when it has applied
       [true, 5, 5],
     ] as const
   ).map(([isLeader, appliedTerm, term]) => {
-    versions.entriesApplied({ appliedTerm } as never, { isLeader, term, leader: 1n } as never);
+    versions.entriesApplied(double({ appliedTerm }), double({ isLeader, term, leader: 1n }));
     return setup.proposed.length;
   });
   assert.deepEqual(counts, [0, 0, 1, 1, 2]);
@@ -120,7 +121,7 @@ test('a new member must get a snapshot once an old etcd may have applied entries
     cluster.version = next ?? first;
     if (next !== undefined) old.clusterVersionChanged(first, next);
     if (flags === 'invalid-text') old.invalidTextApplied();
-    old.entriesApplied({ appliedIndex: 9 } as never, {} as never);
+    old.entriesApplied(double({ appliedIndex: 9 }), double({}));
     assert.equal(events.join(), expected, `${first} ${next} ${flags}`);
   }
 });

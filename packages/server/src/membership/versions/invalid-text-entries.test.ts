@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { AppliedEntries, RaftStatus } from '@quorate/replica/core';
 import { InvalidTextEntries, type InvalidTextEntriesDeps } from './invalid-text-entries.ts';
 
@@ -8,7 +9,7 @@ test('only the deletion of a stored user forces a snapshot, which follows one in
   const calls: string[] = [];
   const auth = { isEnabled: true, records: { user: (name: string) => (users.has(name) ? {} : undefined) } };
   const part = new InvalidTextEntries({
-    auth: auth as unknown as InvalidTextEntriesDeps['auth'],
+    auth: double<InvalidTextEntriesDeps['auth']>(auth),
     snapshotter: {
       isSaving: true,
       force: () => calls.push('force'),

@@ -10,6 +10,7 @@ import {
   type Refusals,
   silentLogger,
 } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import {
   type CallBudget,
   createGrpcServer,
@@ -52,7 +53,7 @@ export class ScriptedCall<Request = object, Response = object> implements UnaryC
   hasHeaders = false;
   /** The message that a slow client has not read yet. */
   source: ByteSource | undefined;
-  readonly refusals = { report: (limit: string) => void this.limits.push(limit) } as unknown as Refusals;
+  readonly refusals = double<Refusals>({ report: (limit: string) => void this.limits.push(limit) });
   readonly budget: CallBudget = {
     whenAvailable: (callback) => callback(),
     reserve: (bytes) => void this.reservedBytes.push(bytes),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { HttpRequest, HttpResponse } from '@quorate/gateway';
 import { metadataOf } from '@quorate/transport';
 import { http2Handler } from './http2-handler.ts';
@@ -17,7 +18,7 @@ function exchange(authority: string, certificate: object | null = null) {
   let found: { request: HttpRequest; response: HttpResponse } | undefined;
   http2Handler((request, response) => {
     found = { request, response };
-  })(request as never, response as never);
+  })(double(request), double(response));
   return { ...(found ?? assert.fail()), sent };
 }
 

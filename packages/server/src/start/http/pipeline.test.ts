@@ -5,11 +5,12 @@ import { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Refusals } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { Pipeline } from './pipeline.ts';
 
 function setUp() {
   const [socket, served, refused] = [new Socket(), [] as EventEmitter[], [] as string[]];
-  const pipeline = new Pipeline({ report: (limit: string) => refused.push(limit) } as unknown as Refusals);
+  const pipeline = new Pipeline(double<Refusals>({ report: (limit: string) => refused.push(limit) }));
   const send = (count: number) => {
     for (const response of Array.from({ length: count }, () => new EventEmitter()))
       pipeline.enqueue(socket, response as ServerResponse, () => served.push(response));

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { protocolsOfHeaders } from '@quorate/api';
 import type { Refusals, SliceScheduler } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { longJsonBytes } from '@quorate/gateway';
 import { WebSocket } from 'ws';
 import { until } from '../../testing/local-cluster.ts';
@@ -100,7 +101,7 @@ test('a writer waits above 64 KiB that the client has not read, and an end does 
 
 test('a frame above 16 MiB closes the connection and is reported, and a frame with an error is not reported', async (t) => {
   const refused: string[] = [];
-  const refusals = { report: (limit: string) => refused.push(limit) } as unknown as Refusals;
+  const refusals = double<Refusals>({ report: (limit: string) => refused.push(limit) });
   const invalid = await open(t, { refusals });
   invalid.sendBytes(2);
   await invalid.closed;
@@ -120,7 +121,7 @@ test('an incomplete frame holds memory and waits for more, and a long one takes 
       work();
     },
   };
-  const messages = { memory: memory.shared, slices: slices as unknown as SliceScheduler };
+  const messages = { memory: memory.shared, slices: double<SliceScheduler>(slices) };
   const { client, response, seen, accepted, beginFrame, sendBytes } = await open(t, { messages });
   memory.hasRoom = false;
   client.send('short');

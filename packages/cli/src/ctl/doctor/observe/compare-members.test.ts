@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type etcdserverpb, mvccpb } from '@quorate/api';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ClusterView, isFailure, type KeyComparison } from '@quorate/doctor';
 import { type Changes, codes, examine, responder, textOf } from '@quorate/doctor/testing';
 import { compareMembers } from './compare-members.ts';
@@ -48,7 +48,7 @@ async function compare(members: readonly Member[], { pageMs = 0, isMoveRequested
     return member?.reject?.(request) ?? { header: { memberId: BigInt(endpoint) + 1n }, ...page };
   };
   const responders = [0, 1, 2].map(responderAt);
-  const deps = { clock, prober: { read, call, timeoutMs: 5_000 } } as unknown as ReaderDeps;
+  const deps = double<ReaderDeps>({ clock, prober: { read, call, timeoutMs: 5_000 } });
   const options = { hashes: new Map(), isQuick: false, isMoveRequested };
   const comparing = compareMembers(deps, new ClusterView(responders, []), options);
   await clock.settleAsync();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { isFailure, type Responder } from '@quorate/doctor';
 import { readHashes } from './hashes.ts';
 import type { Prober } from './prober.ts';
@@ -15,7 +16,7 @@ async function secondHash(...responses: object[]): Promise<number | string | und
     return { header, ...(endpoint === '1' ? hash(1) : responses.shift()) };
   };
   const responders = [1n, 2n].map((id) => ({ endpoint: String(id), now: { id } }) as Responder);
-  const result = (await readHashes({ call } as unknown as Prober, responders)).get(2n);
+  const result = (await readHashes(double<Prober>({ call }), responders)).get(2n);
   assert.deepEqual(responses, []);
   return result && (isFailure(result) ? result.problem : result.hash);
 }

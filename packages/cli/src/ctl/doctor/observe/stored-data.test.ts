@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { ClusterView } from '@quorate/doctor';
 import { all, type Changes, codes, examine, textOf } from '@quorate/doctor/testing';
 import type { HttpPage } from '../../metrics.ts';
@@ -23,7 +23,7 @@ async function read(changes: Changes, { triesLogins = true, callMs = 0, pages = 
   };
   const readPage = async (_: string, path: string) =>
     pages[path.split(/[/?]/).filter(Boolean)[path.includes('auth') ? 2 : 1] ?? ''] ?? { status: 404 };
-  const deps = { clock, prober: { call, readPage, timeoutMs: 5_000 } } as unknown as ReaderDeps;
+  const deps = double<ReaderDeps>({ clock, prober: { call, readPage, timeoutMs: 5_000 } });
   const responders = all({ version: '3.4.44', authRevision: 9, ...changes });
   const stored = await readStoredData(deps, new ClusterView(responders, []), triesLogins);
   const diagnosis = examine(responders, { stored, isMoveRequested: true });
