@@ -15,7 +15,9 @@ export function loadTool(path: string, digest: string): void {
   const [name = '', ...args] = process.argv.slice(2);
   const isHelp =
     args.length === 0 || helpCommands.includes(args[0] ?? '') || args.includes('--help') || args.includes('-h');
-  const command = isHelp ? 'help' : (args.find((word) => frequentCommands.includes(word)) ?? 'other');
+  // A signal usually ends `watch`, which then saves nothing. It needs mostly the same code as `get`.
+  const words = args.map((word) => (word === 'watch' ? 'get' : word));
+  const command = isHelp ? 'help' : (words.find((word) => frequentCommands.includes(word)) ?? 'other');
   const tag = `${name.endsWith('utl') ? 'utl' : 'ctl'}-${command}-${digest}`;
   const { exports, saveCode } = loadCompiled({ path, tag, cacheFolder: openCacheFolder() });
   // A command that has failed has not compiled all that it needs.
