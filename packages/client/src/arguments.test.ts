@@ -179,9 +179,10 @@ test('the objects that calls return check their options too', async () => {
     (options) => lease.revoke(options),
   ];
   for (const call of calls) {
-    // @ts-expect-error
-    for (const options of [null, { signal: new AbortController() }, { timeout: 1 }, { timeoutMs: Number.NaN }])
+    for (const options of [null, { signal: new AbortController() }, { timeout: 1 }, { timeoutMs: Number.NaN }]) {
+      // @ts-expect-error
       await assert.rejects(call(options), invalid, String(call));
+    }
   }
   // @ts-expect-error
   await assert.rejects(mirror.waitFor(await client.put('x', '1')), invalid);
@@ -209,9 +210,10 @@ test('arguments of a wrong type fail with an error of the client', async () => {
     (wrong) => mirror.get(wrong),
   ];
   for (const call of calls) {
-    // @ts-expect-error
-    for (const wrong of [undefined, null, {}])
+    for (const wrong of [undefined, null, {}]) {
+      // @ts-expect-error
       await assert.rejects(async () => call(wrong), invalid, `${call} with ${wrong}`);
+    }
   }
   // @ts-expect-error
   assert.throws(() => json({}), invalid);

@@ -65,9 +65,10 @@ test('a call needs no token if authentication is off, and fails with a wrong pas
     await members.advance();
     assert.equal(read.state, state);
   }
-  // @ts-expect-error
-  for (const credentials of ['user:password', { token: 7 }])
+  for (const credentials of ['user:password', { token: 7 }]) {
+    // @ts-expect-error
     assert.throws(() => new ScriptedMembers(['a'], { credentials }), { name: 'InvalidRequestError' });
+  }
 });
 
 test('a token function that never returns fails after a minute, and does not outlast its client', async () => {
