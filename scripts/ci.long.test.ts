@@ -41,7 +41,7 @@ const failing = (word: string) => ({ node: `case $* in *${word}*) exit 7 ;; esac
 test('CI begins with the README, prints the time of each stage, and leaves nightly out', { skip }, () => {
   const { status, stdout, stderr } = runCi([]);
   assert.equal(status, 0, stderr);
-  assert.match(stdout, /^== readme\nca\.pem:: scripts\/first-commands\.mjs\n== readme passed in 0 s\n/);
+  assert.match(stdout, /^== readme\nca\.pem:: scripts\/first-commands\.ts\n== readme passed in 0 s\n/);
   assert.doesNotMatch(stdout, /nightly/);
 });
 

@@ -24,7 +24,7 @@ test('each alert names a heading of the manual, and the links of the panels lead
   for (const { alert, annotations } of rules) assert.match(annotations.runbook, /^docs\/.*\.md#./, alert);
   const inPanels = dashboard.match(/docs\/[\w/-]+\.md(#[\w-]+)?/g) ?? [];
   for (const link of new Set([...rules.map(({ annotations }) => annotations.runbook), ...inPanels])) {
-    const [page = '', anchor = ''] = link.split('#');
+    const [page = '', anchor] = link.split('#');
     const anchors = anchorsOf(read(page));
     assert.ok(anchor === undefined || anchors.has(anchor), link);
   }

@@ -39,8 +39,8 @@ const columns = ([name = '', ...cells]: readonly string[]): string =>
   name.padEnd(76) + cells.map((cell) => cell.padStart(9)).join('');
 
 export const heading: string = [
-  columns(['', 'share of', 'ms usual', '', 'ms large', '', 'growth', '', 'MiB', '', 'stall']),
-  columns(['row', 'etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'ms']),
+  columns(['', 'share', 'usual', 'ms', 'large', 'ms', 'growth', '', 'peak', 'MiB', 'stall']),
+  columns(['row', 'of etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'quorate', 'etcd', 'ms']),
 ].join('\n');
 
 export function formatResult(result: Result): string {

@@ -52,7 +52,8 @@ export const toolExtraRows: readonly Row[] = [
   ...formatRows(
     'ctl du',
     [...textFormats, 'table'],
-    keys,
+    // The command lists at most 1,000 entries.
+    fewKeys,
     withKeys((scene, flag) => ({ run: () => ctl(scene, 'du', scene.prefix, `--limit=${scene.size}`, flag) })),
   ),
   ...formatRows('ctl history', textFormats, fewKeys, async (scene, flag) => {

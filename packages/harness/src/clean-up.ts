@@ -54,7 +54,7 @@ export function cleanUp(keepFiles: boolean): void {
   scratchDirs.clear();
 }
 
-if (/\.test\.m?js$/.test(process.argv[1] ?? '')) {
+if (/\.test\.(?:ts|mjs)$/.test(process.argv[1] ?? '')) {
   // A running child would keep the process of the test from its exit.
   after(() => {
     for (const child of children) child.kill('SIGKILL');

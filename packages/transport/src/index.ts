@@ -13,7 +13,7 @@ export { GrpcClient } from './client/grpc-client.ts';
 export type { ClientStream, StreamStatus } from './client/stream-client-call.ts';
 export type { UnaryCallback } from './client/unary-client-call.ts';
 export type { Compress, Decompress, DecompressFailure } from './grpc/compression.ts';
-export { base64Encode, emptyMetadata, Metadata } from './grpc/metadata.ts';
+export { emptyMetadata, Metadata } from './grpc/metadata.ts';
 export { GrpcStatus, GrpcStatusError, grpcStatusNames } from './grpc/status.ts';
 export type { Unprocessed } from './grpc/unprocessed.ts';
 export { createGrpcServer, type GrpcServer, type GrpcServerDeps } from './grpc-server.ts';

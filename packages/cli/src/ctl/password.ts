@@ -10,7 +10,7 @@ export function passwordFromFile(path: string): string {
   if (path === '') return '';
   try {
     const text = textFromFile(readFileSync(path));
-    if (text.includes('\ufffd')) throw new Error('the file is not text in UTF-8 or UTF-16');
+    if (text.includes('\ufffd')) throw new Error('the file is not text in UTF-8, or in UTF-16 with a byte order mark');
     return text.replace(/[\r\n].*$/s, '');
   } catch (error) {
     throw badArguments(`cannot read the password: ${(error as Error).message}`, { cause: error });

@@ -14,6 +14,9 @@ export async function readRootPassword(path: string, acceptsCertificates: boolea
   const [password = ''] = (await readSecretFile('initial-root-password-file', path)).split(/[\r\n]/);
   // The operator could never type such a password, and would be locked out.
   if (/[\p{Cc}\ufffd]/u.test(password))
-    throw new CodedError('config/start', `${path} must have the password in UTF-8, without control characters`);
+    throw new CodedError(
+      'config/start',
+      `${path} must have the password without control characters, in UTF-8 or in UTF-16 with a byte order mark`,
+    );
   return password;
 }

@@ -23,7 +23,7 @@ test('lines have level, time, caller and message, then the fields, and errors ha
     .map((line) => JSON.parse(line));
   assert.deepEqual(Object.keys(first), ['level', 'ts', 'caller', 'msg', 'id', 'error']);
   assert.match(first.ts, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(?:Z|[+-]\d{4})$/);
-  assert.match(first.caller, /^node\/logger\.test\.[jt]s:\d+$/);
+  assert.match(first.caller, /^node\/logger\.test\.ts:\d+$/);
   assert.deepEqual([first.id, first.error], ['ab', 'why']);
   assert.match(second.stacktrace, /logger\.test/);
 });

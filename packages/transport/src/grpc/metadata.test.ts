@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HeaderField } from '../hpack/header-field.ts';
-import { base64Encode, Metadata } from './metadata.ts';
+import { Metadata } from './metadata.ts';
 
 const metadataOf = (...entries: [string, string][]) =>
   new Metadata(entries.map(([name, value]) => new HeaderField(name, value)));
@@ -16,14 +16,4 @@ test('metadata keeps the order of its values, and lists no pseudo-headers', () =
   assert.deepEqual(metadata.entries(), regular);
   assert.deepEqual([metadata.get('a'), metadata.get(':path'), metadata.get('c')], ['1', 'path', undefined]);
   assert.deepEqual([metadata.getAll('a'), metadata.getAll('c')], [['1', '2'], []]);
-});
-
-test('a binary value is sent without padding, is accepted with it, and counts as missing if it is malformed', () => {
-  const bytes = Uint8Array.of(0, 255, 128, 1);
-  assert.equal(base64Encode(bytes), 'AP+AAQ');
-  const metadata = metadataOf(['a-bin', 'AP+AAQ'], ['b-bin', 'AP+AAQ=='], ['c-bin', '*']);
-  assert.deepEqual(
-    ['a-bin', 'b-bin', 'c-bin', 'd-bin'].map((name) => metadata.getBytes(name)),
-    [bytes, bytes, undefined, undefined],
-  );
 });

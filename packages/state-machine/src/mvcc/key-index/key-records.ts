@@ -103,6 +103,17 @@ export class KeyRecords {
     );
   }
 
+  /** Returns the number of bytes with which the keys of two records both begin. */
+  sharedLength(a: number, b: number): number {
+    const { keyRef, keyLength } = RecordInt;
+    return this.slab.sharedLength(
+      this.int(a, keyRef),
+      this.int(a, keyLength),
+      this.int(b, keyRef),
+      this.int(b, keyLength),
+    );
+  }
+
   /** Compares the keys of two records. See KeySlab.compare. */
   compareIds(a: number, b: number): number {
     const { slab } = this;

@@ -46,7 +46,9 @@ test('the slab fills a chunk before it adds one, and frees the chunk of a very l
 });
 
 test('comparisons and heads follow the byte order, and read nothing beside the keys', () => {
-  const texts = ['', '\0', 'a', 'a\0', 'ab', 'abc', 'abcd', 'abcde', 'abcdf', 'abd', 'b\xff\xff\xff\xff', '\xffa'];
+  const short = ['', '\0', 'a', 'a\0', 'ab', 'abc', 'abcd', 'abcde', 'abcdf', 'abd', 'b\xff\xff\xff\xff', '\xffa'];
+  // Native code compares long keys.
+  const texts = [...short, ...short.map((text) => 'k'.repeat(126) + text)];
   const slab = new KeySlab();
   for (const stored of texts) {
     const framedStored = latin1ToBytes(`..${stored}!!!!`);
@@ -61,7 +63,8 @@ test('comparisons and heads follow the byte order, and read nothing beside the k
       const orderOf = (a: string, b: string) => Math.sign(compareBytes(latin1ToBytes(a), latin1ToBytes(b)));
       assert.equal(Math.sign(slab.compare(ref, stored.length, ...part, 0)), orderOf(stored, other));
       const shared = [...stored, 'end'].findIndex((character, i) => character !== other[i]);
-      assert.equal(slab.equalLength, shared);
+      assert.equal(slab.sharedLength(ref, stored.length, slab.allocate(...part), other.length), shared);
+      assert.equal(Math.sign(slab.compare(ref, stored.length, ...part, shared)), orderOf(stored, other));
       assert.equal(slab.equals(ref, stored.length, ...part), stored === other);
       const prefixOrder = orderOf(stored, other.slice(0, stored.length));
       assert.equal(Math.sign(slab.comparePrefix(ref, stored.length, ...part)), prefixOrder);

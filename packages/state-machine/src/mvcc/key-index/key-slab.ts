@@ -70,8 +70,6 @@ export class KeySlab {
   private openPosition = chunkBytes;
   /** Counts the bytes of all chunks. */
   bytes = 0;
-  /** {@link compare} sets it to the number of equal leading bytes. */
-  equalLength = 0;
 
   /** Copies `source[start, end)` into the slab and returns its ref. */
   allocate(source: Uint8Array, start: number, end: number): number {
@@ -122,19 +120,19 @@ export class KeySlab {
    * must be equal.
    */
   compare(ref: number, length: number, bytes: Uint8Array, start: number, end: number, skip: number): number {
-    const chunk = this.chunks[ref >>> unitBits] as Uint8Array;
-    const base = (ref & unitMask) << 3;
     const otherLength = end - start;
-    const shared = Math.min(length, otherLength);
-    for (let i = skip; i < shared; i++) {
-      const difference = (chunk[base + i] as number) - (bytes[start + i] as number);
-      if (difference !== 0) {
-        this.equalLength = i;
-        return difference;
-      }
-    }
-    this.equalLength = shared;
-    return length - otherLength;
+    const rest = Math.min(length, otherLength) - skip;
+    return compareAt(this.chunkOf(ref), this.positionOf(ref) + skip, bytes, start + skip, rest) || length - otherLength;
+  }
+
+  /** Returns the number of bytes with which two stored keys both begin. */
+  sharedLength(aRef: number, aLength: number, bRef: number, bLength: number): number {
+    const [a, aStart] = [this.chunkOf(aRef), this.positionOf(aRef)];
+    const [b, bStart] = [this.chunkOf(bRef), this.positionOf(bRef)];
+    const length = Math.min(aLength, bLength);
+    let shared = 0;
+    while (shared < length && a[aStart + shared] === b[bStart + shared]) shared++;
+    return shared;
   }
 
   /**

@@ -160,17 +160,12 @@ export function moveChildren(from: Branch, index: number, to: Branch): void {
 export function refreshBranch(branch: Branch, slab: KeySlab): void {
   const { count, separatorRefs, separatorLengths } = branch;
   if (count < 2) return;
-  const last = separatorRefs[count - 1] as number;
-  const lastStart = slab.positionOf(last);
-  slab.compare(
+  branch.prefixLength = slab.sharedLength(
     separatorRefs[1] as number,
     separatorLengths[1] as number,
-    slab.chunkOf(last),
-    lastStart,
-    lastStart + (separatorLengths[count - 1] as number),
-    0,
+    separatorRefs[count - 1] as number,
+    separatorLengths[count - 1] as number,
   );
-  branch.prefixLength = slab.equalLength;
   for (let i = 1; i < count; i++) {
     branch.heads[i] = slab.headOf(separatorRefs[i] as number, separatorLengths[i] as number, branch.prefixLength);
   }
@@ -178,8 +173,7 @@ export function refreshBranch(branch: Branch, slab: KeySlab): void {
 
 /** Returns the number of bytes with which all keys of a leaf begin. The leaf must not be empty. */
 export function sharedPrefixLength({ ids, count }: Leaf, records: KeyRecords): number {
-  records.compareIds(ids[0] as number, ids[count - 1] as number);
-  return records.slab.equalLength;
+  return records.sharedLength(ids[0] as number, ids[count - 1] as number);
 }
 
 /** Computes the prefix and the heads of a leaf from its keys. */
