@@ -101,7 +101,9 @@ export const toolKeyRows: readonly Row[] = [
     return { run: () => ctl(scene, 'lease', 'list', flag) };
   }),
   fixedRow('lock', ['lock: name true']),
-  toolRow('ctl elect', {}, (scene) =>
-    listing(scene, ['elect', 'name', 'proposal'], { stopAfter: printed('proposal') }),
-  ),
+  toolRow('ctl elect', {}, (scene) => ({
+    ...listing(scene, ['elect', 'name', 'proposal'], { stopAfter: printed('proposal') }),
+    // The killed leader of the last run would stay in office until its lease expires.
+    prepare: () => scene.direct.call(DeleteRange, { key: utf8ToBytes('name/'), rangeEnd: utf8ToBytes('name0') }),
+  })),
 ];
