@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -39,12 +38,11 @@ test('the positions are found in a folder with parentheses, as a browser names a
   );
 });
 
-test('the command keeps its compiled code beside it, and runs where it may not', {
-  skip: 'enableCompileCache' in nodeModule ? false : 'this version of Node.js keeps no compiled code',
-}, () => {
+test('the command keeps its compiled code beside it, and runs where it may not', () => {
   const folder = scratchDir('bundle');
   cpSync(bundleDir, join(folder, 'bundle'), { recursive: true });
-  const version = () => spawnSync(process.execPath, [join(folder, 'bundle', 'main.js'), '--version']).status;
+  const env = { ...process.env, NODE_COMPILE_CACHE: undefined };
+  const version = () => spawnSync(process.execPath, [join(folder, 'bundle', 'main.js'), '--version'], { env }).status;
   assert.equal(version(), 0);
   const cache = join(folder, 'code-cache');
   assert.ok(readdirSync(cache).length > 0);

@@ -16,7 +16,7 @@ test('a status tells whether a request may have been processed, and whether the 
   const cases: [Status, string, boolean][] = [
     [new Status(Unavailable, 'connection error: refused', 'unsent'), 'notProcessed', true],
     [new Status(Unavailable, refused, 'refused'), 'notProcessed', true],
-    [new Status(Unavailable, 'connection error: refused'), 'notProcessed', true],
+    [new Status(Unavailable, 'connection error: refused'), 'lost', true],
     [new Status(Internal, 'connection error: refused'), 'lost', true],
     [
       new Status(Unavailable, 'connection error: desc = "transport: Error while dialing: dial tcp"'),
