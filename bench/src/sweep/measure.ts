@@ -63,30 +63,44 @@ export async function inScene<T>(
 
 /** Measures one size of a row through each interface. */
 export function measureScene(stage: Stage, row: Row, options: SceneOptions): Promise<Map<Interface, Cost>> {
-  const { interfaces, isLarge, rounds } = options;
+  const { interfaces, rounds } = options;
   return inScene(stage, row, options, async (operation) => {
     const costs = new Map<Interface, Cost>();
     for (const via of interfaces) {
       const measure = () => measureRun(stage, row, operation, via);
-      const stall = () => measureStall(stage, row, operation, via);
-      let stallMs = 0;
-      if (row.subject !== 'tool' && isLarge && stage.target !== 'etcd') {
-        // The last run of the warm-up measures the stall. If a single run is long enough, it is the whole warm-up.
-        const first = await stall();
-        const isWarm = first.cpuMs >= warmUpMs * rounds;
-        if (!isWarm) await repeatRuns(measure, warmUpMs, rounds);
-        stallMs = (isWarm && first.stallMs <= doubtfulStallMs ? first : await stall()).stallMs;
-        if (stallMs > doubtfulStallMs) stallMs = Math.min(stallMs, (await stall()).stallMs);
-      } else if (row.subject !== 'tool' || (isLarge && stage.target !== 'etcd')) {
-        // A tool starts anew with each run, but Quorate's tools save their compiled code in the first run.
-        await measure();
-      }
+      const stallMs = await warmUp(stage, row, operation, via, options);
       const runs = await repeatRuns(measure, measuredMs, rounds);
       const peakBytes = Math.max(...runs.map((run) => run.peakBytes));
       costs.set(via, { cpuMs: totalMs(runs) / runs.length, peakBytes, stallMs });
     }
     return costs;
   });
+}
+
+/** Runs an operation before it is timed. @returns the stall, or 0 if the scene has no figure for it */
+async function warmUp(
+  stage: Stage,
+  row: Row,
+  operation: Operation,
+  via: Interface,
+  options: SceneOptions,
+): Promise<number> {
+  const { isLarge, rounds } = options;
+  const measure = () => measureRun(stage, row, operation, via);
+  const stall = () => measureStall(stage, row, operation, via);
+  const compilesCode = isLarge && stage.target !== 'etcd';
+  // A tool starts anew with each run, but Quorate's tools save their compiled code in the first run.
+  if (row.subject === 'tool' && !compilesCode) return 0;
+  if (row.subject === 'tool' || !compilesCode) {
+    await measure();
+    return 0;
+  }
+  const first = await stall();
+  const isWarm = first.cpuMs >= warmUpMs * rounds;
+  if (isWarm && first.stallMs <= doubtfulStallMs) return first.stallMs;
+  if (!isWarm) await repeatRuns(measure, warmUpMs, rounds);
+  const { stallMs } = await stall();
+  return stallMs > doubtfulStallMs ? Math.min(stallMs, (await stall()).stallMs) : stallMs;
 }
 
 async function addBystanders(scene: Scene): Promise<void> {
