@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ReadStream } from 'node:tty';
-import { textFromFile } from '@quorate/base';
+import { encodingOf } from '@quorate/base';
 import { badArguments } from '../command-line/arguments.ts';
 import type { Program } from '../command-line/command.ts';
 import { readLine } from '../command-line/read-line.ts';
@@ -9,9 +9,8 @@ import { readLine } from '../command-line/read-line.ts';
 export function passwordFromFile(path: string): string {
   if (path === '') return '';
   try {
-    const text = textFromFile(readFileSync(path));
-    if (text.includes('\ufffd')) throw new Error('the file is not text in UTF-8, or in UTF-16 with a byte order mark');
-    return text.replace(/[\r\n].*$/s, '');
+    const bytes = readFileSync(path);
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes).replace(/[\r\n].*$/s, '');
   } catch (error) {
     throw badArguments(`cannot read the password: ${(error as Error).message}`, { cause: error });
   }
