@@ -3,13 +3,16 @@ const native = typeof Buffer === 'function' ? Buffer : undefined;
 
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
+/** V8 keeps a typed array of up to this size on its heap, as long as nothing asks for its `buffer`. */
+const onHeapBytesMax = 64;
+
 /**
  * Allocates `size` bytes with undefined content: the caller must write all of them. The result is always a plain
  * Uint8Array with its own memory, because views of a Buffer are more expensive to make, and `slice` of a Buffer does
  * not copy.
  */
 export const allocateUnsafe: (size: number) => Uint8Array = native
-  ? (size) => new Uint8Array(native.allocUnsafeSlow(size).buffer)
+  ? (size) => (size <= onHeapBytesMax ? new Uint8Array(size) : new Uint8Array(native.allocUnsafeSlow(size).buffer))
   : (size) => new Uint8Array(size);
 
 /** A loop compares up to this length faster than a native call. */

@@ -1,5 +1,5 @@
 import { cursor, readUint32 } from '@quorate/api';
-import { allocateUnsafe, attempt, type Clock, type DiskFile, readUint32LE } from '@quorate/base';
+import { allocateUnsafe, attempt, type Clock, type DiskFile, equalBytes, readUint32LE } from '@quorate/base';
 import { RecordType } from './record-encoder.ts';
 import { type ReadStart, RecordReader } from './record-reader.ts';
 import { walError } from './wal-error.ts';
@@ -23,6 +23,7 @@ export interface FoundRecords extends ReadStart {
 export async function findRecords(file: DiskFile, from: number, clock: Clock): Promise<FoundRecords | undefined> {
   const size = file.size();
   const bytes = allocateUnsafe(windowBytes + headBytes);
+  const zeros = new Uint8Array(bytes.length);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   // A wrong length may have led the reader to any position.
   for (
@@ -31,6 +32,7 @@ export async function findRecords(file: DiskFile, from: number, clock: Clock): P
     base += windowBytes
   ) {
     const end = Math.min(windowBytes, (await file.read(bytes, base)) - headBytes + 1);
+    if (equalBytes(bytes, zeros)) continue;
     for (let at = nextNonZero(view, 0, end); at < end; at = nextNonZero(view, at + 8, end)) {
       zerosFrom = base + at;
       const found = bytes[at + 8] === 0x08 ? afterRecord(bytes, at, base) : undefined;

@@ -156,7 +156,7 @@ export class SettingsMonitor implements MemberPart {
       return value === undefined ? [] : { id, value };
     });
     const differs = values.some(({ value }) => value !== this.own.get(setting));
-    metrics.removeSeries?.('setting', setting);
+    if (this.logged.has(setting)) metrics.removeSeries?.('setting', setting);
     metrics.gauge('quorate_setting_differs', differsHelp, { setting }).set(Number(differs));
     if (!differs) {
       if (this.logged.delete(setting)) logger.info('the members agree on a setting again', { setting });
