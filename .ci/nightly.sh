@@ -23,7 +23,10 @@ stage_random() {
   QUORATE_ROUNDS=30 node scripts/test.ts packages/playground/src/cluster packages/playground/src/model
   QUORATE_ROUNDS=1500 node scripts/test.ts packages/raft/src/testing/cluster
   QUORATE_ROUNDS=400 node scripts/test.ts packages/client/src/keys/update-rule
-  QUORATE_ROUNDS=30 node scripts/test.ts packages/state-machine/src/mvcc/store
+  QUORATE_ROUNDS=400 node scripts/test.ts packages/proxy/src/watch/watch-session packages/storage/src/wal/wal
+  for module in mvcc/store mvcc/key-index/sort-ids apply/replay auth/permissions; do
+    QUORATE_ROUNDS=30 node scripts/test.ts "packages/state-machine/src/$module"
+  done
   QUORATE_ROUNDS=8 node scripts/test.ts packages/simulator/src/determinism
   QUORATE_ALL_INPUTS=1 node scripts/test.ts fuzz packages/server/src/recovery/member-recovery
   simulate --seeds 200

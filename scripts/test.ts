@@ -16,7 +16,18 @@ import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './
 const batchFilesMax = 120;
 /** Smaller packages share their processes with each other. */
 const ownBatchFilesMin = 20;
-const flagsFile = join(import.meta.dirname, 'quick-test-flags.ts');
+/**
+ * The quick tests run much code for a short time, and keep all processors busy. So they save a third of their time if
+ * V8 optimizes less code and collects less often. The long tests and the suites run with the defaults.
+ */
+const quickFlags = [
+  '--no-turbofan',
+  '--no-parallel-scavenge',
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=512',
+];
+/** With huge pages, the many new buffers of the tests cause fewer page faults. */
+const quickVariables = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' };
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
   /^(?:before|after)Each\(|^process\.env\.\w+ =|Reflect\.deleteProperty|setFlagsFromString|syncBuiltinESMExports|memoryUsage|getActiveResourcesInfo/m;
@@ -43,8 +54,9 @@ function batchesOf(files: string[], folder: string) {
     .sort((a, b) => b.paths.length - a.paths.length)
     .map(({ name, paths }, i) => {
       const batch = join(folder, `${String(i).padStart(2, '0')}-${name}.test.mjs`);
-      const imports = [...paths, flagsFile].map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`);
-      writeFileSync(batch, imports.join(''));
+      const imports = paths.map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`);
+      // Later processes need the loaded modules before this process ends.
+      writeFileSync(batch, `${imports.join('')}process.getBuiltinModule('node:module').flushCompileCache();\n`);
       return batch;
     });
   return [...batches, ...alone];
@@ -69,16 +81,19 @@ const names = words.filter((word) => !word.startsWith('-'));
 const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
 const options = words.filter((word) => word.startsWith('-') && word !== `--${tier}`);
 const files = names.length > 0 ? [...new Set(names.flatMap(testsNamed))] : testsOfTier(root, tier);
+const isQuick = !files.some(isLongTest);
 mkdirSync(join(root, '.build'), { recursive: true });
 const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
 const hasReporter = options.some((option) => option.startsWith('--test-reporter='));
 const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.ts', import.meta.url)}`];
 // Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
-const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${testTimeoutMs}`];
+const limits = [`--test-concurrency=${availableParallelism() + (isQuick ? 2 : 1)}`, `--test-timeout=${testTimeoutMs}`];
 const preloads = ['limit-test-file.ts', 'overwrite-released.ts'].map(
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
-const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
-const result = spawnSync(process.execPath, args, { cwd: root, env: testEnvironment, stdio: 'inherit' });
+const [flags, variables] = isQuick ? [quickFlags, quickVariables] : [[], {}];
+const args = [...flags, ...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
+const env = { ...testEnvironment, ...variables };
+const result = spawnSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' });
 rmSync(batchFolder, { recursive: true });
 process.exit(result.status ?? 1);

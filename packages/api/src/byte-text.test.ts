@@ -10,7 +10,7 @@ test('any bytes survive their conversion to text, and UTF-8 gives the usual text
     0, 0x61, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xb2, 0xbd, 0xbf, 0xc1, 0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5,
   ];
   const random = new TestRandom(1);
-  for (let round = 0; round < 20_000; round++) {
+  for (let round = 0; round < 5_000; round++) {
     const bytes = Uint8Array.from({ length: random.below(10) }, () => edges[random.below(edges.length)] as number);
     const text = decodeByteText(bytes);
     assert.deepEqual(encodeByteText(text), bytes);

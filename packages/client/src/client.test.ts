@@ -10,11 +10,12 @@ import { compare } from './keys/compare.ts';
 import { op } from './keys/transaction.ts';
 import { connectLossy } from './testing/connect-lossy.ts';
 
+const flags = { 'bcrypt-cost': 4 };
 let cluster: TestCluster;
 let client: Client;
 
 before(async () => {
-  cluster = await startTestCluster({ members: 3 });
+  cluster = await startTestCluster({ members: 3, flags });
   client = cluster.connect();
 });
 
@@ -255,7 +256,7 @@ test('a proclamation takes effect after one whose response was lost', async () =
 });
 
 test('a snapshot is read with a new token when the old one has expired', async () => {
-  await using secured = await startTestCluster();
+  await using secured = await startTestCluster({ flags });
   const root = secured.connect({ credentials: { user: 'root', password: 'a' } });
   await root.auth.addUser('root', 'a');
   await root.auth.grantRole('root', 'root');

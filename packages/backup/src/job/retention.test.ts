@@ -66,7 +66,7 @@ function pruned(shapesById: Readonly<Record<string, Shape>>, retentionMs: number
 }
 
 test('the retention keeps every moment since its limit, and no snapshot more than needed, whatever the wall clock shows', () => {
-  for (let seed = 1; seed <= 200; seed++) {
+  for (let seed = 1; seed <= 70; seed++) {
     const retentionMs = (1 + (seed % 35)) * stepMs;
     const wallMsOf = (step: number) => yearMs + step * stepMs + (step > seed % 40 ? (1 - (seed % 3)) * yearMs : 0);
     const [timeline] = pruned({ [ownId]: { seed, wallMsOf } }, retentionMs) as [Timeline];

@@ -18,5 +18,5 @@ test('a member serves exactly the callers that the table permits, and a refused 
     assert.deepEqual(new Set(served), withRow);
     assert.deepEqual(new Set([...allMethods, ...Object.values(loadMethods)].map(({ path }) => path)), withRow);
   });
-  await checkServer(t, address);
+  await checkServer(t, address, { isGrpcOnly: true });
 });

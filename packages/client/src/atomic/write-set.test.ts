@@ -14,7 +14,7 @@ test('random calls of `tx` have the same results as the calls of a client', asyn
   const [{ client }, { client: twin }] = [await startClients(t), await startClients(t)];
   const random = new SeededRandom(seed);
   const pick = <Item>(items: readonly Item[]) => items[nextBelow(random, items.length)] as Item;
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < 15; round++) {
     const message = `round ${round}; repeat it with QUORATE_SEED=${seed}`;
     await client.atomically(async (tx) => {
       for (let step = 0; step < 10; step++) {

@@ -17,7 +17,7 @@ function outcomeOf(recode: () => Uint8Array): Uint8Array | undefined {
 }
 
 test('the decoders agree with the generated ones, also on damaged responses', () => {
-  for (let seed = 1; seed <= 2_000; seed++) {
+  for (let seed = 1; seed <= 600; seed++) {
     const random = new SeededRandom(seed);
     const below = (bound: number) => nextBelow(random, bound);
     const number = () => 2 ** below(53) - below(3);

@@ -19,7 +19,7 @@ import {
 import { ScriptedStore } from '../testing/scripted-store.ts';
 import { json } from './codecs.ts';
 
-const rounds = Number(process.env.QUORATE_ROUNDS ?? 6);
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 3);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 /** ArkType takes much longer to build a schema than to use it. */
 const editsPerSchema = 50;

@@ -25,7 +25,7 @@ async function start(t: TestContext) {
         () => {},
       );
       locks.push(lock);
-      await waitUntil('the key and a read of the queue', waitMs, () => requests.count(Txn) >= before + 2);
+      await waitUntil('the key and a read of the queue', waitMs, () => requests.count(Txn) >= before + 2, 1);
     }
   };
   const release = async (number: number) => (await locks[number])?.release();

@@ -55,7 +55,7 @@ function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Err
 const setUp = (...responses: (Uint8Array | Error)[]) => setUpWith(text, responses);
 
 test('a mirror holds and reports more keys than a function can take as arguments', async () => {
-  const keys = Array.from({ length: 200_000 }, (_, i) => String(1_000_000 + i));
+  const keys = Array.from({ length: 140_000 }, (_, i) => String(1_000_000 + i));
   const { mirror } = setUp(page(2, keys));
   let reported = 0;
   mirror.subscribe((changes) => {

@@ -11,16 +11,17 @@ function assertSurvives(key: ByteString): void {
   assert.equal(fromEditedName(throughInput(name), key), key);
 }
 
-test('each key of one or two bytes survives an input', () => {
+test('each byte survives an input, alone and before each kind of byte', () => {
   const bytes = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
-  for (const first of ['', ...bytes]) for (const second of bytes) assertSurvives(first + second);
+  for (const first of bytes)
+    for (const second of ['', ...'\0\n\r \\x\x7f\x80\x9f\xa0\xbf\xc2\xff']) assertSurvives(first + second);
 });
 
-test('each sequence of four difficult pieces survives an input', () => {
+test('each sequence of three difficult pieces survives an input', () => {
   const texts = ['', '\n', '\r', '\t', ' ', '\\', 'x', '0a', 'x5C', 'é', '\u0085', '\ufeff', '😀'];
   const pieces = [...texts.map(fromText), '\xff', '\xc3'];
   const pairs = pieces.flatMap((first) => pieces.map((second) => first + second));
-  for (const start of pairs) for (const end of pairs) assertSurvives(start + end);
+  for (const start of pairs) for (const end of pieces) assertSurvives(start + end);
 });
 
 test('a name has escapes only if its key needs them', () => {

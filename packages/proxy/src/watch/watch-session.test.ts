@@ -11,7 +11,7 @@ import { History, ScriptedWatch } from '../testing/scripted-watches.ts';
 import { WatchPool } from './watch-pool.ts';
 import { WatchSession } from './watch-session.ts';
 
-const rounds = Number(process.env.QUORATE_ROUNDS ?? 150);
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 40);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 const keys = [Uint8Array.of(1), Uint8Array.of(2)];
 

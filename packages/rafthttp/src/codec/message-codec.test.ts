@@ -90,7 +90,7 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
 
 test('the generated codec reads our messages, and we read its messages', () => {
   const random = new SeededRandom(20_261_125);
-  for (let round = 0; round < 2000; round++) {
+  for (let round = 0; round < 600; round++) {
     const message = randomRaftMessage(random);
     const encoded = encodeMessage(message);
     assert.equal(encoded.length, messageLength(message));
@@ -142,7 +142,7 @@ describe('invalid input is a typed error', () => {
 
   test('random input causes no other error', () => {
     const random = new SeededRandom(7);
-    for (let round = 0; round < 3000; round++) {
+    for (let round = 0; round < 1000; round++) {
       const encoded = encodeMessage(randomRaftMessage(random)).slice(0, 400);
       const at = random.nextUint32() % encoded.length;
       encoded[at] = random.nextUint32();

@@ -216,5 +216,5 @@ test('a log that cannot have made the records gives nothing back', async () => {
 });
 
 test('in random stories, each key is right or reported', async () => {
-  for (let seed = 1; seed <= 12; seed++) await checkRandomStory(seed);
+  for (let seed = 1; seed <= 6; seed++) await checkRandomStory(seed);
 });

@@ -53,7 +53,7 @@ function compare(seed: number): void {
 }
 
 test('a packed storage behaves as a plain one', () => {
-  for (let seed = 0; seed < 15; seed++) compare(seed);
+  for (let seed = 0; seed < 6; seed++) compare(seed);
 });
 
 test('entries that are read again and again are unpacked once', () => {

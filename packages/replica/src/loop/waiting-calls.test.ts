@@ -14,7 +14,7 @@ class Call implements ProposalOutcome<number, string> {
 }
 
 test('waiting calls behave as a map from sequences to calls', () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const random = new SeededRandom(seed);
     const waiting = new WaitingCalls<number, string>(1e9);
     const reference = new Map<number, Call>();

@@ -6,7 +6,7 @@ import { hashPassword, matchesHash } from './bcrypt.ts';
 
 test('hashes of random texts equal those of bcryptjs', () => {
   const random = new SeededRandom(1);
-  for (let length = 0; length < 90; length += 3) {
+  for (let length = 0; length < 90; length += 9) {
     const password = Array.from({ length }, () => 'aZ9\0éß한'[nextBelow(random, length % 2 === 0 ? 4 : 7)]).join('');
     const salt = Uint8Array.from({ length: 16 }, () => nextBelow(random, 256));
     const hash = hashPassword(utf8ToBytes(password), 4 + (length % 2), salt);

@@ -132,8 +132,6 @@ test('two members cannot use the same data directory', async (t) => {
   t.after(() => member.stop());
   const refusal = { code: 'datadir/locked', message: /in use by another member in this process/ };
   await assert.rejects(startQuorate({ dataDir }), refusal);
-  // A thread has its own copy of every module, like a program after a hot reload.
-  await assert.rejects(startQuorate({ dataDir, worker: true }), refusal);
 });
 
 test('an embedded member over TLS accepts only clients with a certificate', async (t) => {

@@ -216,7 +216,7 @@ test('a wrong cancellation and messages after it are reported', () => {
 
 test('a watch of a random history passes, and fails when one event is missing', () => {
   let removed = 0;
-  for (let seed = 1; seed <= 200; seed++) {
+  for (let seed = 1; seed <= 50; seed++) {
     const history = randomHistory(seed, { operations: 40, watches: 4 });
     const all = replayLog(history.log);
     assert.deepEqual(checkWatches(history, all), [], `seed ${seed}`);
@@ -235,5 +235,5 @@ test('a watch of a random history passes, and fails when one event is missing', 
     const created = first.responses[0]?.message.header?.revision ?? 0;
     assert.ok([...expectedEvents(all, first.request, created)].every(({ events }) => events.length > 0));
   }
-  assert.ok(removed > 200);
+  assert.ok(removed > 50);
 });

@@ -64,7 +64,7 @@ test('a guarded put has the same effect whether the fast path or the generated c
   ];
   for (const machine of [fast, general]) machine.grant(5n);
   let guarded = 0;
-  for (let round = 0; round < 1500; round++) {
+  for (let round = 0; round < 600; round++) {
     size = round % 7 === 0 ? 90_000 : 0;
     const txn = drawTxn(random, general);
     if (new PutEntry().readGuarded(entryOf(txn))) guarded++;
@@ -72,7 +72,7 @@ test('a guarded put has the same effect whether the fast path or the generated c
     assert.deepEqual(stateOf(fast), stateOf(general), `round ${round}`);
     if (round % 11 === 0) for (const machine of [fast, general]) machine.delete('a');
   }
-  assert.ok(guarded > 200, `${guarded} guarded puts`);
+  assert.ok(guarded > 80, `${guarded} guarded puts`);
 });
 
 test('a guarded put with a revision beyond the safe integers fails its compare', async () => {

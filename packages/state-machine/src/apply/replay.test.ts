@@ -116,7 +116,7 @@ async function runCrashes(seed: number): Promise<void> {
 }
 
 test('a member that crashes and replays its log has the same state as one that never crashed', async () => {
-  const rounds = Number(process.env.QUORATE_ROUNDS ?? 4);
+  const rounds = Number(process.env.QUORATE_ROUNDS ?? 2);
   for (let round = 0; round < rounds; round++) {
     const seed = Number(process.env.QUORATE_SEED ?? round + 1);
     try {

@@ -271,7 +271,7 @@ async function compareWithReference(seed: number): Promise<void> {
 }
 
 test('the permission check of random nested transactions agrees with a reference model that uses sets of keys', async () => {
-  const rounds = Number(process.env.QUORATE_ROUNDS ?? 1) * 60;
+  const rounds = Number(process.env.QUORATE_ROUNDS ?? 1) * 20;
   const first = Number(process.env.QUORATE_SEED ?? 1);
   for (let seed = first; seed < first + rounds; seed++) await compareWithReference(seed);
 });

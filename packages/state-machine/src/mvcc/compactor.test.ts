@@ -43,8 +43,13 @@ function open(clock: Clock, pinMsMax: number, compactionCommitBytes = Number.POS
   );
 }
 
+/** Some tests write one key very often. */
+const putCalls = new Map<string, PutCall>();
+
 function put(store: MvccStore, key: string): void {
-  const call = new PutCall().set(etcdserverpb.PutRequest.create({ key: latin1ToBytes(key) }));
+  const call = putCalls.getOrInsertComputed(key, () =>
+    new PutCall().set(etcdserverpb.PutRequest.create({ key: latin1ToBytes(key) })),
+  );
   store.begin();
   store.put(call);
   store.end();
@@ -91,7 +96,7 @@ async function deletionsAhead(
 }
 
 test('the deletions of a large compaction do not outrun a slow commit', async (t) => {
-  assert.equal(await deletionsAhead(t, 'hot', 60_000), 32_000);
+  assert.equal(await deletionsAhead(t, 'hot', 40_000), 32_000);
 });
 
 test('a commit deletes fewer records if they are long', async (t) => {

@@ -302,7 +302,7 @@ class Fixture {
 }
 
 test('the store agrees with a list of all records under random requests, compactions and restarts', async () => {
-  const rounds = Number(process.env.QUORATE_ROUNDS ?? 2);
+  const rounds = Number(process.env.QUORATE_ROUNDS ?? 1);
   for (let round = 0; round < rounds; round++) {
     const seed = Number(process.env.QUORATE_SEED ?? round + 1);
     try {

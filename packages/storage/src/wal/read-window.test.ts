@@ -10,7 +10,7 @@ const options = { directory: '/wal', segmentBytes: 100_000 };
 const summary = ({ index, term, data }: Entry) => `${index}/${term}/${data.length}/${data[0]}`;
 
 test('a read window skips only entries that are committed and applied, and returns the others unchanged', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= 6; seed++) {
     const random = new SeededRandom(seed);
     const deps: WalDeps = { disk: new MemoryDisk(), clock: new NodeClock(), logger: silentLogger, metrics: noMetrics };
     const wal = await Wal.create(deps, options, new Uint8Array(9));

@@ -482,7 +482,7 @@ test('a gap between entries is rejected when they are appended and when they are
 });
 
 test('after random appends and restarts the log contains the same entries as a plain list', async () => {
-  const rounds = Number(process.env.QUORATE_ROUNDS ?? 30);
+  const rounds = Number(process.env.QUORATE_ROUNDS ?? 6);
   for (let seed = 0; seed < rounds; seed++) {
     const random = new SeededRandom(seed);
     const draw = (bound: number): number => random.nextUint32() % bound;

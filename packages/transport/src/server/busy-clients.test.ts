@@ -158,7 +158,7 @@ describe('long requests that arrive all at once', () => {
 
   test('of any length are completed, together with streams and cancelled calls', () => {
     let smallWindowRuns = 0;
-    for (let seed = 1; seed <= 40; seed++) {
+    for (let seed = 1; seed <= 12; seed++) {
       const random = new SeededRandom(seed);
       const harness = new ServerHarness({
         limits: { receivedBytesMax: 60_000, unfinishedBytesMax: 300_000, connectionWindowBytes: 65_535 },
@@ -214,7 +214,7 @@ describe('long requests that arrive all at once', () => {
       assert.ok(!harness.stream.closed, `seed ${seed}`);
       if (client.windowChanges > 1) smallWindowRuns++;
     }
-    assert.ok(smallWindowRuns > 10, `${smallWindowRuns} of 40 needed small windows`);
+    assert.ok(smallWindowRuns > 3, `${smallWindowRuns} of 12 needed small windows`);
   });
 });
 

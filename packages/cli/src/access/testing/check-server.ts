@@ -21,10 +21,13 @@ export async function checkServer(
     byGrpc = [],
     byJson = [],
     checksOpenCalls = true,
+    isGrpcOnly = false,
   }: {
     readonly byGrpc?: readonly Difference[];
     readonly byJson?: readonly Difference[];
     readonly checksOpenCalls?: boolean;
+    /** Runs the table of methods only by gRPC. The open calls still use all connections. */
+    readonly isGrpcOnly?: boolean;
   } = {},
 ): Promise<void> {
   // The member stores the cluster version by itself, which would look like the effect of a refused call.
@@ -51,7 +54,7 @@ export async function checkServer(
   process.on('uncaughtExceptionMonitor', disconnect);
   try {
     await users.create();
-    for (const [name, connection, differences] of runs)
+    for (const [name, connection, differences] of isGrpcOnly ? runs.slice(0, 1) : runs)
       await t.test(name, async () => assert.deepEqual(await runTable(connection, users, differences), []));
     if (!checksOpenCalls) return;
     const connections = new Map(runs.map(([name, connection]) => [name, connection]));

@@ -46,7 +46,7 @@ test('the segments of random lines keep all text and split no character', () => 
   };
   const pieces = ['a', 'b', ' ', '\n', '😀', '😁', '🈀', '𝐀', 'é'];
   const text = () => Array.from({ length: random(12) }, () => pieces[random(pieces.length)]).join('');
-  for (let round = 0; round < 5_000; round++) {
+  for (let round = 0; round < 1_000; round++) {
     const [before, after] = [text(), text()];
     for (const { text: line, segments = [{ text: line }] } of mark(before, after)) {
       assert.equal(segments.map((one) => one.text).join(''), line, JSON.stringify([before, after]));

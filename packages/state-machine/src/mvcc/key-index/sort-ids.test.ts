@@ -29,7 +29,7 @@ function randomKeys(random: Random, count: number): string[] {
 }
 
 test('the order of the ids agrees with a sort of strings, for random keys in any order', () => {
-  for (let round = 0; round < Number(process.env.QUORATE_ROUNDS ?? 24); round++) {
+  for (let round = 0; round < Number(process.env.QUORATE_ROUNDS ?? 12); round++) {
     const seed = Number(process.env.QUORATE_SEED ?? round + 1);
     const keys = randomKeys(new SeededRandom(seed), seed % 8 === 0 ? 7000 : 1 + (seed % 20) ** 2);
     const expected = [...keys].sort();

@@ -10,8 +10,8 @@ import { testFiles, tierOf } from './test-files.ts';
 const found = (path: string) => testFiles(join(root, path)).map((file) => relative(root, file).replaceAll(sep, '/'));
 
 test('a source, a test and their folder all name the test', () => {
-  for (const path of ['src/launcher.test.ts', 'src/launcher.ts', 'src/launcher'])
-    assert.deepEqual(found(`packages/cli/${path}`), ['packages/cli/src/launcher.test.ts'], path);
+  for (const path of ['src/advice.test.ts', 'src/advice.ts', 'src/advice'])
+    assert.deepEqual(found(`packages/cli/${path}`), ['packages/cli/src/advice.test.ts'], path);
   assert.deepEqual(found('packages/cli/src/signals.ts'), ['packages/cli/src/signals.long.test.ts']);
   assert.ok(found('packages/server/src/salvage').includes('packages/server/src/salvage/salvage.long.test.ts'));
   assert.deepEqual([...found('packages/cli/src/run.ts'), ...found('no/such/folder')], []);
