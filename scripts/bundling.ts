@@ -73,7 +73,8 @@ export function bundle({ plugins = [], ...options }: BuildOptions, imported: rea
   });
 }
 
-const forNode: BuildOptions = { platform: 'node', mainFields, target: 'node26' };
+// The parsers of many users' bundlers do not know `using` yet.
+const forNode: BuildOptions = { platform: 'node', mainFields, target: 'node26', supported: { using: false } };
 
 /**
  * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail

@@ -55,23 +55,19 @@ function resolveImports(project: string, examples: string) {
 /** @param parent a folder outside any project */
 export async function tryReadmes(parent: string) {
   const foldersIn = (name: string) => readdirSync(join(root, name)).map((one) => join(root, name, one));
-  const cluster = await startTestCluster();
-  try {
-    for (const folder of [root, ...foldersIn('packages'), ...foldersIn('examples')]) {
-      const [page, examples] = [join(folder, 'README.md'), join(folder, 'examples')];
-      const text = existsSync(page) ? readFileSync(page, 'utf8') : '';
-      const blocks = codeBlocks(text);
-      if (blocks.length === 0) continue;
-      const project = await installAsOn(parent, page, text);
-      if (existsSync(examples)) resolveImports(project, examples);
-      for (const { code, isTypeScript } of blocks) {
-        const program = isTypeScript ? transformSync(code, { loader: 'ts', target: 'node26' }).code : code;
-        await runBlock(project, program, cluster).catch((error) => {
-          throw new Error(`${page}:\n${code}\n${error.message}`);
-        });
-      }
+  await using cluster = await startTestCluster();
+  for (const folder of [root, ...foldersIn('packages'), ...foldersIn('examples')]) {
+    const [page, examples] = [join(folder, 'README.md'), join(folder, 'examples')];
+    const text = existsSync(page) ? readFileSync(page, 'utf8') : '';
+    const blocks = codeBlocks(text);
+    if (blocks.length === 0) continue;
+    const project = await installAsOn(parent, page, text);
+    if (existsSync(examples)) resolveImports(project, examples);
+    for (const { code, isTypeScript } of blocks) {
+      const program = isTypeScript ? transformSync(code, { loader: 'ts', target: 'node26' }).code : code;
+      await runBlock(project, program, cluster).catch((error) => {
+        throw new Error(`${page}:\n${code}\n${error.message}`);
+      });
     }
-  } finally {
-    await cluster.stop();
   }
 }

@@ -338,17 +338,13 @@ export class Database {
   async check(): Promise<CheckReport> {
     // While a commit is running, its new pages are neither free nor reachable.
     while (this.committing !== undefined) await this.committing.catch(() => undefined);
-    const transaction = this.beginRead();
-    try {
-      const { file, checksums } = this.pager;
-      const { meta } = transaction;
-      const isListed = meta.freelistId !== undefined;
-      const freelist = meta.freelistId === undefined ? undefined : { id: meta.freelistId, slots: this.freelistSlots };
-      const freeIds = this.isReadOnly && !isListed ? undefined : this.freePages.ids(this.writer?.reused);
-      return await checkPages({ ...meta, file, freeIds, freelist, checksums }, new Slice(this.clock));
-    } finally {
-      transaction.close();
-    }
+    using transaction = this.beginRead();
+    const { file, checksums } = this.pager;
+    const { meta } = transaction;
+    const isListed = meta.freelistId !== undefined;
+    const freelist = meta.freelistId === undefined ? undefined : { id: meta.freelistId, slots: this.freelistSlots };
+    const freeIds = this.isReadOnly && !isListed ? undefined : this.freePages.ids(this.writer?.reused);
+    return await checkPages({ ...meta, file, freeIds, freelist, checksums }, new Slice(this.clock));
   }
 
   /** Tells whether `path` names the open file now. */

@@ -112,4 +112,8 @@ export class ReadTransaction implements BucketPages {
     this.isOpen = false;
     this.onClose(this);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

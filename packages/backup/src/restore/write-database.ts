@@ -87,19 +87,15 @@ async function download(deps: RestoreDeps, { name, bytes, isEncrypted }: Snapsho
 }
 
 function readUsers(database: Database): BucketContent[] {
-  const transaction = database.beginRead();
-  try {
-    return [BucketId.auth, BucketId.authUsers, BucketId.authRoles].map((id) => {
-      const entries: [Uint8Array, Uint8Array][] = [];
-      const cursor = transaction.bucket(bucketNameBytes[id] as Uint8Array)?.cursor();
-      for (let has = cursor?.first(); has && cursor !== undefined; has = cursor.next()) {
-        entries.push([copyBytes(cursor.key as Uint8Array), copyBytes(cursor.value as Uint8Array)]);
-      }
-      return { id, entries };
-    });
-  } finally {
-    transaction.close();
-  }
+  using transaction = database.beginRead();
+  return [BucketId.auth, BucketId.authUsers, BucketId.authRoles].map((id) => {
+    const entries: [Uint8Array, Uint8Array][] = [];
+    const cursor = transaction.bucket(bucketNameBytes[id] as Uint8Array)?.cursor();
+    for (let has = cursor?.first(); has && cursor !== undefined; has = cursor.next()) {
+      entries.push([copyBytes(cursor.key as Uint8Array), copyBytes(cursor.value as Uint8Array)]);
+    }
+    return { id, entries };
+  });
 }
 
 function replaceBucket(transaction: WriteTransaction, { id, entries }: BucketContent): void {

@@ -111,12 +111,8 @@ export function recordReads(disk: MemoryDisk): [slot: number, slots: number][] {
 
 /** Returns the keys of a top-level bucket in the last commit, separated by spaces. */
 export function keysIn(database: Database, name = 'b'): string {
-  const transaction = database.beginRead();
-  try {
-    const keys: string[] = [];
-    transaction.bucket(latin1ToBytes(name))?.forEach((key) => void keys.push(latin1FromBytes(key)));
-    return keys.join(' ');
-  } finally {
-    transaction.close();
-  }
+  using transaction = database.beginRead();
+  const keys: string[] = [];
+  transaction.bucket(latin1ToBytes(name))?.forEach((key) => void keys.push(latin1FromBytes(key)));
+  return keys.join(' ');
 }

@@ -44,19 +44,15 @@ export async function hashkv({ program, args, flags }: Invocation): Promise<void
 }
 
 async function hashOf(database: Database, clock: NodeClock, revision: number): Promise<KeyHashResult> {
-  const view = new CommittedReader(database.beginRead());
-  try {
-    checkRevision(view);
-    const deps = { clock, random: new NodeRandom(), logger: silentLogger, metrics: noMetrics };
-    const store = await openStore({ ...deps, backend: readOnlyBackend(view) });
-    // An interrupted compaction must not continue here.
-    store.close();
-    const result = await hashKeys(store, revision);
-    if (typeof result !== 'string') return result;
-    throw new ExitError(exitCodes.failure, mvccMessage(errors[result].message), { cause: apiError(result) });
-  } finally {
-    view.close();
-  }
+  using view = new CommittedReader(database.beginRead());
+  checkRevision(view);
+  const deps = { clock, random: new NodeRandom(), logger: silentLogger, metrics: noMetrics };
+  const store = await openStore({ ...deps, backend: readOnlyBackend(view) });
+  // An interrupted compaction must not continue here.
+  store.close();
+  const result = await hashKeys(store, revision);
+  if (typeof result !== 'string') return result;
+  throw new ExitError(exitCodes.failure, mvccMessage(errors[result].message), { cause: apiError(result) });
 }
 
 /** Returns the message of the store for the message of a response: `mvcc: …` for `etcdserver: mvcc: …`. */

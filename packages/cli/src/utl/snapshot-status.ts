@@ -63,16 +63,12 @@ export async function snapshotStatus(invocation: Invocation): Promise<void> {
 
 async function statusOf(database: Database, clock: Clock): Promise<SnapshotStatus> {
   readCommitted(database, checkRevision);
-  const transaction = database.beginRead();
-  try {
-    const summary = new Summary(transaction, new Slice(clock));
-    await summary.addAll();
-    const { hash, revision, keys } = summary;
-    const version = storageVersion(transaction.bucket(bucketNameBytes[BucketId.meta] as Uint8Array));
-    return { hash, revision, keys: keys.size, sizeBytes: database.sizeBytes, version };
-  } finally {
-    transaction.close();
-  }
+  using transaction = database.beginRead();
+  const summary = new Summary(transaction, new Slice(clock));
+  await summary.addAll();
+  const { hash, revision, keys } = summary;
+  const version = storageVersion(transaction.bucket(bucketNameBytes[BucketId.meta] as Uint8Array));
+  return { hash, revision, keys: keys.size, sizeBytes: database.sizeBytes, version };
 }
 
 /** Reads all buckets once. */

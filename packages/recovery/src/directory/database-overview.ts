@@ -37,32 +37,28 @@ export async function describeDatabase(
   clock: Clock,
   { countsLiveKeys = false } = {},
 ): Promise<DatabaseOverview> {
-  const transaction = database.beginRead();
-  try {
-    const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
-    const meta = (key: string) => bucketOf(transaction, BucketId.meta)?.get(latin1ToBytes(key));
-    // A compaction rejects reads as soon as it is scheduled.
-    const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].flatMap((key) => {
-      const mark = meta(key);
-      return mark === undefined ? [] : [readUint64BE(mark, 0)];
-    });
-    const clusterVersion = bucketOf(transaction, BucketId.cluster)?.get(latin1ToBytes('clusterVersion'));
-    return {
-      sizeBytes: database.sizeBytes,
-      hasChecksums: transaction.meta.stamp !== undefined,
-      storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
-      clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
-      revision: lastRevisionOf(transaction),
-      compactRevision: compactions.length === 0 ? undefined : Math.max(...compactions),
-      appliedIndex: consistentIndex,
-      appliedTerm: consistentTerm,
-      members: membersOf(transaction),
-      buckets: await countKeys(transaction, clock),
-      ...(countsLiveKeys && (await scanRecords(transaction, clock))),
-    };
-  } finally {
-    transaction.close();
-  }
+  using transaction = database.beginRead();
+  const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
+  const meta = (key: string) => bucketOf(transaction, BucketId.meta)?.get(latin1ToBytes(key));
+  // A compaction rejects reads as soon as it is scheduled.
+  const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].flatMap((key) => {
+    const mark = meta(key);
+    return mark === undefined ? [] : [readUint64BE(mark, 0)];
+  });
+  const clusterVersion = bucketOf(transaction, BucketId.cluster)?.get(latin1ToBytes('clusterVersion'));
+  return {
+    sizeBytes: database.sizeBytes,
+    hasChecksums: transaction.meta.stamp !== undefined,
+    storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
+    clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
+    revision: lastRevisionOf(transaction),
+    compactRevision: compactions.length === 0 ? undefined : Math.max(...compactions),
+    appliedIndex: consistentIndex,
+    appliedTerm: consistentTerm,
+    members: membersOf(transaction),
+    buckets: await countKeys(transaction, clock),
+    ...(countsLiveKeys && (await scanRecords(transaction, clock))),
+  };
 }
 
 /** Returns the revision of a database file, or 0 if it is unusable. */

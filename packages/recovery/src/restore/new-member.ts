@@ -94,11 +94,10 @@ export function readLastRevision(deps: NewMemberDeps, path: string): Promise<num
 }
 
 async function readAndClose(database: Database): Promise<number> {
-  const transaction = database.beginRead();
   try {
+    using transaction = database.beginRead();
     return lastRevisionOf(transaction);
   } finally {
-    transaction.close();
     await database.close();
   }
 }

@@ -171,6 +171,10 @@ export class CommittedReader implements BackendView {
     this.transaction.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   private bucket(id: PlainBucketId): Bucket | undefined {
     this.buckets[id] ??= this.transaction.bucket(bucketNameBytes[id] as Uint8Array);
     return this.buckets[id];
@@ -188,12 +192,8 @@ export class CommittedReader implements BackendView {
 
 /** Calls `read` with the content of the last commit. */
 export function readCommitted<Result>(database: Database, read: (content: BackendView) => Result): Result {
-  const content = new CommittedReader(database.beginRead());
-  try {
-    return read(content);
-  } finally {
-    content.close();
-  }
+  using content = new CommittedReader(database.beginRead());
+  return read(content);
 }
 
 /** Iterates over the records of bucket `key`. */

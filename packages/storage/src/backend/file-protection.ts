@@ -136,13 +136,9 @@ function revisionOf(key: Uint8Array | undefined): [main: number, sub: number] {
  * @throws CodedError bbolt/corrupt
  */
 export async function readPlainBuckets(database: Database, slice: Slice): Promise<void> {
-  const transaction = database.beginRead();
-  try {
-    for (const name of bucketNameBytes.filter((_, id) => id !== BucketId.key)) {
-      const cursor = transaction.scan(name)?.cursor();
-      for (let found = cursor?.first(); found; found = cursor?.next()) if (slice.spent()) await slice.rest();
-    }
-  } finally {
-    transaction.close();
+  using transaction = database.beginRead();
+  for (const name of bucketNameBytes.filter((_, id) => id !== BucketId.key)) {
+    const cursor = transaction.scan(name)?.cursor();
+    for (let found = cursor?.first(); found; found = cursor?.next()) if (slice.spent()) await slice.rest();
   }
 }
