@@ -178,16 +178,26 @@ test('a recovery that a preview build has left unfinished continues', async () =
 });
 
 test('a refused request leaves the members running, and does not act when its obstacle is gone', async () => {
-  for (const { from, overrides, expected } of [
-    { from: 'members', overrides: { hasMajority: () => true }, expected: '' },
-    { from: 'backup', overrides: { readBackup: fail }, expected: '' },
-    { from: 'members', overrides: { examine: fail }, expected: 'stop,start 3' },
-    { from: 'backup', overrides: { found: () => false }, expected: 'stop,start 3' },
+  for (const { name, from, overrides, expected } of [
+    { name: 'the members have a majority', from: 'members', overrides: { hasMajority: () => true }, expected: '' },
+    { name: 'the backup is unreadable', from: 'backup', overrides: { readBackup: fail }, expected: '' },
+    {
+      name: 'the examination of the volumes fails',
+      from: 'members',
+      overrides: { examine: fail },
+      expected: 'stop,start 3',
+    },
+    {
+      name: 'the new cluster is not founded',
+      from: 'backup',
+      overrides: { found: () => false },
+      expected: 'stop,start 3',
+    },
   ]) {
     const { events, run } = makeRelease();
-    await assert.rejects(run(requestAt(9, from), { overrides }), /No data was changed/);
-    await assert.rejects(run(requestAt(9, from)), /was refused/);
-    assert.equal(String(events), expected);
+    await assert.rejects(run(requestAt(9, from), { overrides }), /No data was changed/, name);
+    await assert.rejects(run(requestAt(9, from)), /was refused/, name);
+    assert.equal(String(events), expected, name);
   }
 });
 

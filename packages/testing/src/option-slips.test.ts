@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkOptionSlips, harmless } from '@quorate/harness';
-import { startTestCluster, type TestClusterOptions, type TestMember } from './test-cluster.ts';
+import { startTestCluster, type TestClusterOptions } from './test-cluster.ts';
 
 const refusal = { code: 'embed/option' };
 
@@ -16,12 +16,16 @@ test('a slip in any option of a test cluster throws, or has the effect of the de
       return cluster.members.length;
     },
   });
-  for (const options of [{ members: 0 }, { members: 1.5 }, { flags: { name: 'a' } }])
-    await assert.rejects(startTestCluster(options), refusal);
+  for (const [name, options] of [
+    ['no members', { members: 0 }],
+    ['a fraction of a member', { members: 1.5 }],
+    ['a flag that the cluster sets itself', { flags: { name: 'a' } }],
+  ] as const)
+    await assert.rejects(startTestCluster(options), refusal, name);
 });
 
 test('moveLeader takes only a member of the cluster', async () => {
   await using cluster = await startTestCluster();
-  for (const to of [null, 'member-1', 0, cluster.leader()])
-    await assert.rejects(cluster.moveLeader(to as unknown as TestMember), refusal);
+  // @ts-expect-error None of these values is a member.
+  for (const to of [null, 'member-1', 0, cluster.leader()]) await assert.rejects(cluster.moveLeader(to), refusal);
 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createHmac, generateKeyPairSync } from 'node:crypto';
+import { createHmac, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -83,7 +83,7 @@ const pairs = {
   EdDSA: generateKeyPairSync('ed25519'),
 };
 
-function writePair(name: string, pair: typeof rsa): { pub: string; priv: string } {
+function writePair(name: string, pair: { publicKey: KeyObject; privateKey: KeyObject }): { pub: string; priv: string } {
   return {
     pub: file(`${name}.pub`, pair.publicKey.export({ type: 'spki', format: 'pem' }).toString()),
     priv: file(`${name}.key`, pair.privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()),
@@ -162,7 +162,7 @@ test('the cache of verified tokens is limited', () => {
 test("invalid token options fail with etcd's texts", () => {
   const { pub, priv } = writePair('good', rsa);
   const other = writePair('other', otherRsa);
-  const curve = writePair('curve', ec('P-384') as unknown as typeof rsa);
+  const curve = writePair('curve', ec('P-384'));
   const invalid = 'auth: invalid auth options';
   const refused: readonly [spec: string, text: string | RegExp][] = [
     ['unknown', invalid],

@@ -19,17 +19,22 @@ test('a value of the wrong type is rejected with the name of its field and both 
     ['socket-options', 1, 'number', 'transport.SocketOpts'],
   ] as const) {
     const text = `${found} into Go struct field configYAML.Config.${key} of type ${type}`;
-    assert.equal(refusal({ [key]: value }), `${prefix} ${text}`);
+    assert.equal(refusal({ [key]: value }), `${prefix} ${text}`, `${key}: ${value}`);
   }
-  for (const [tree, text] of [
-    [{ 'listen-peer-urls': [] }, 'array into Go struct field configYAML.configJSON.listen-peer-urls of type string'],
+  for (const [name, tree, text] of [
     [
+      'a list instead of URLs',
+      { 'listen-peer-urls': [] },
+      'array into Go struct field configYAML.configJSON.listen-peer-urls of type string',
+    ],
+    [
+      'a map instead of a nested path',
       { 'peer-transport-security': { 'cert-file': {} } },
       'object into Go struct field securityConfig.configJSON.peer-transport-security.cert-file of type string',
     ],
-    [[], 'array into Go value of type embed.configYAML'],
+    ['a list instead of the whole file', [], 'array into Go value of type embed.configYAML'],
   ] as const) {
-    assert.equal(refusal(tree), `${prefix} ${text}`);
+    assert.equal(refusal(tree), `${prefix} ${text}`, name);
   }
 });
 

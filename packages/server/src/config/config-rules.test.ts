@@ -46,7 +46,7 @@ test('each rule of the configuration accepts its last valid value, and rejects t
     ['--cors=*,,http://h:1', '--cors=h', /for flag -cors/],
   ] as const) {
     assert.doesNotThrow(() => config(accepted), accepted);
-    assert.match(usageErrorOf(() => config(rejected)).message, message);
+    assert.match(usageErrorOf(() => config(rejected)).message, message, rejected);
   }
 });
 

@@ -43,7 +43,7 @@ test('invalid flags are rejected with the message and exit code of etcd', () => 
     ['word', '"word" is not a valid flag', 1],
   ] as const) {
     const { message, data } = usageErrorOf(() => config(argument));
-    assert.deepEqual([message, data?.exitCode], [text, exitCode]);
+    assert.deepEqual([message, data?.exitCode], [text, exitCode], argument);
   }
   assert.match(refusal('--election-timeout=400'), /should be at least as 5 times as/);
   assert.match(refusal('--listen-client-urls=http://127.0.0.1:1'), /--advertise-client-urls is required/);
@@ -122,7 +122,7 @@ test('an unknown flag is rejected with the nearest known flag', () => {
     ['experimental-max-wals', 'use --max-wals instead'],
     ['nonsense', undefined],
   ] as const) {
-    assert.equal(usageErrorOf(() => parseArguments([`--${flag}`])).data?.fields?.hint, hint);
+    assert.equal(usageErrorOf(() => parseArguments([`--${flag}`])).data?.fields?.hint, hint, flag);
   }
 });
 
@@ -192,7 +192,7 @@ test('the retention of automatic compaction is a duration, a number of hours or 
     ['m', 'invalid duration "m"'],
   ] as const) {
     const wrong = config('--auto-compaction-mode=revision', `--auto-compaction-retention=${text}`);
-    assert.deepEqual([wrong.autoCompaction, wrong.autoCompactionProblem], [undefined, `time: ${problem}`]);
+    assert.deepEqual([wrong.autoCompaction, wrong.autoCompactionProblem], [undefined, `time: ${problem}`], text);
   }
   assert.equal(refusal('--auto-compaction-mode=x'), 'unknown auto-compaction-mode "x"');
 });
@@ -205,7 +205,7 @@ test('durations are read and printed as Go does', () => {
     ['1.5s', 1500],
     ['0s', 0],
   ] as const) {
-    assert.equal(parseDurationMs(text), ms);
+    assert.equal(parseDurationMs(text), ms, text);
   }
   assert.equal(parseDurationMs('5'), undefined);
   assert.equal(formatDuration(7000), '7s');

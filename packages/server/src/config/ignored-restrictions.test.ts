@@ -23,10 +23,14 @@ test('a restriction needs an https URL and a CA, and the error names the setting
   ] as const) {
     const [name] = flag.split('=');
     const onlyHttp = `cannot restrict access, since no URL in --listen-${port}-urls begins with https: use an https URL`;
-    assert.match(problemOf(flag) ?? '', new RegExp(`^${name} ${onlyHttp}`));
-    assert.match(problemOf(`${caFlag}=ca`) ?? '', new RegExp(`^${caFlag} ${onlyHttp}`));
-    assert.equal(problemOf(`${secure} ${flag}`), `${name} needs a CA that verifies the certificates: set ${caFlag}`);
-    assert.equal(problemOf(`${secure} ${flag} ${caFlag}=ca`), undefined);
+    assert.match(problemOf(flag) ?? '', new RegExp(`^${name} ${onlyHttp}`), flag);
+    assert.match(problemOf(`${caFlag}=ca`) ?? '', new RegExp(`^${caFlag} ${onlyHttp}`), flag);
+    assert.equal(
+      problemOf(`${secure} ${flag}`),
+      `${name} needs a CA that verifies the certificates: set ${caFlag}`,
+      flag,
+    );
+    assert.equal(problemOf(`${secure} ${flag} ${caFlag}=ca`), undefined, flag);
   }
   const file = { 'listen-client-urls': https, 'client-transport-security': { 'allowed-cn': ['a'] } };
   assert.match(ignoredRestriction(makeConfig(settingsFromFile(file))) ?? '', /^allowed-cn below client-\S+ needs a CA/);

@@ -14,8 +14,12 @@ const rotating = (json: string, outputs = 'a.log') => [
 
 test('the log is JSON on the default output, and the outputs of a flag are sorted and count once', () => {
   const standard = { level: 'info', format: 'json', outputs: ['default'] };
-  for (const args of [[], ['--log-outputs=', '--log-format='], ['--logger=capnslog']])
-    assert.deepEqual(read(...args), standard);
+  for (const [name, args] of [
+    ['no flags', []],
+    ['empty flags', ['--log-outputs=', '--log-format=']],
+    ['the former logger', ['--logger=capnslog']],
+  ] as const)
+    assert.deepEqual(read(...args), standard, name);
   assert.deepEqual(read('--log-format=console', '--log-outputs=stdout,a.log,stdout'), {
     level: 'info',
     format: 'console',
@@ -52,6 +56,6 @@ test('contradictory settings of the log are rejected with the messages of etcd',
     [rotating('{"maxage":1.5}'), /cannot unmarshal number .*maxage of type int$/],
     [rotating('{"compress":"yes"}'), /cannot unmarshal string .*compress of type bool$/],
   ] as const) {
-    assert.match(usageErrorOf(() => read(...args)).message, message);
+    assert.match(usageErrorOf(() => read(...args)).message, message, args.join(' '));
   }
 });

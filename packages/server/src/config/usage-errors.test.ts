@@ -22,7 +22,7 @@ test('a wrong command line has the message, the exit code and the report of etcd
     [['-'], '"-" is not a valid flag', 1, 'verify'],
   ] as const) {
     const error = errorOf(...args);
-    assert.deepEqual([error.message, error.data?.exitCode, error.format], [message, exitCode, format]);
+    assert.deepEqual([error.message, error.data?.exitCode, error.format], [message, exitCode, format], args.join(' '));
   }
   assert.match(errorOf('--max-concurrent-streams=x').message, /ParseUint: parsing "x": invalid syntax$/);
   assert.equal((errorOf('--name', 'a', '--force', 'false') as ExtraArgumentError).position, 3);
@@ -60,7 +60,11 @@ test('a value of the wrong type in a file comes with a description of the right 
     ['socket-options', 'x', 'keys of its own, indented below it', 'string'],
   ] as const) {
     const { data, message } = usageErrorOf(() => settingsFromFile({ [key]: value }));
-    assert.deepEqual([data?.fields?.hint, /unmarshal (.*) into/.exec(message)?.[1]], [`${key} takes ${hint}`, found]);
+    assert.deepEqual(
+      [data?.fields?.hint, /unmarshal (.*) into/.exec(message)?.[1]],
+      [`${key} takes ${hint}`, found],
+      `${key}: ${JSON.stringify(value)}`,
+    );
   }
   assert.match(usageErrorOf(() => settingsFromFile({ 'log-outputs': [[]] })).message, /array .* of type string$/);
 });

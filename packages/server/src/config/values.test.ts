@@ -42,7 +42,7 @@ test("an invalid URL is rejected with Go's message", () => {
     ['http://a:b', 'parse "http://a:b": invalid port ":b" after host'],
     ['http://h:1,', 'URL scheme must be http, https, unix, or unixs: '],
   ] as const) {
-    assert.equal(value('listen-peer-urls', text), reason);
+    assert.equal(value('listen-peer-urls', text), reason, text);
   }
   assert.equal(value('listen-peer-urls', 'http://h:1,unix:///run/x'), 'http://h:1,unix:///run/x');
   assert.equal(value('listen-peer-urls', ''), 'http://localhost:2380');

@@ -93,9 +93,9 @@ test('an IP address matches in all its spellings', async () => {
       `--initial-advertise-peer-urls=http://a.example:1,http://${one}:2`,
       `--initial-cluster=default=http://${other}:2,default=http://10.0.0.1:1`,
     );
-    await verifyNewCluster(deps, made);
+    await assert.doesNotReject(verifyNewCluster(deps, made), other);
     // Member ids are hashes of the URLs as the user wrote them.
-    assert.ok(made.initialCluster.get('default')?.includes(`http://${other}:2`));
+    assert.ok(made.initialCluster.get('default')?.includes(`http://${other}:2`), other);
   }
 });
 

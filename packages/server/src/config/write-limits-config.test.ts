@@ -55,5 +55,5 @@ test('a member with a wrong limit does not start, and the message names the mist
     ['name=a prefix=a keys=1,name=a prefix=b keys=1', /two limits have the name a/],
     [many.join(), /more than 256 limits/],
   ];
-  for (const [text, message] of cases) assert.throws(() => limitsOf(text), { message });
+  for (const [text, message] of cases) assert.throws(() => limitsOf(text), { message }, text);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { RepairPlan } from '@quorate/recovery';
 import type { MvccStore } from '@quorate/state-machine';
 import { MetricsRegistry } from '@quorate/telemetry';
@@ -35,7 +35,7 @@ class DamagedMember {
   constructor(changes: Partial<DamagedMember> = {}) {
     Object.assign(this, changes);
     const backend = { protection: this, commit: () => this.commit() };
-    const store = { backend, slices: { finish: async () => {} } } as unknown as MvccStore;
+    const store = double<MvccStore>({ backend, slices: { finish: async () => {} } });
     const deps = { clock: this.clock, logger: this.log, metrics: this.metrics, serving: this.serving };
     this.monitor = new DamageMonitor(
       {
@@ -63,10 +63,11 @@ class DamagedMember {
     this.holdsCommits = holds;
   }
 
-  async scrub(id: number, skipsDamage: boolean, restoresBits: boolean): Promise<void> {
+  async scrub(id: number, skipsDamage: boolean, restoresBits: boolean) {
     if (this.mendedBy === 'a copy' || (this.mendedBy === 'a bit' && restoresBits))
       this.damagedPages = this.damagedPages.filter((each) => each !== id);
     else if (!skipsDamage) throw new Error(`page ${id} is damaged`);
+    return {};
   }
 
   async findHoles(): Promise<never[]> {

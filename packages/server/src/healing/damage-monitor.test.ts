@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
 import { ServingState } from '../contracts/serving-state.ts';
 import { DamageMonitor } from './damage-monitor.ts';
@@ -15,11 +15,12 @@ async function findDamage(given: {
 }) {
   const facts = { canRepair: false, canBeReplaced: false, hasMajority: true, isFollowing: false, ...given };
   const [clock, serving, events] = [new ManualClock(), new ServingState(silentLogger), new Set<string>()];
-  const scrub = (_id: number, _skips: boolean, restoresBits: boolean) => {
+  const scrub = async (_id: number, _skips: boolean, restoresBits: boolean) => {
     if (restoresBits && given.hasBit) protection.damagedPages = [];
+    return {};
   };
   const protection = { damagedPages: [7], holdKeptCommits() {}, scrub, findHoles: () => Promise.reject() };
-  const store = { backend: { protection, commit: () => events.add('commit') } } as unknown as MvccStore;
+  const store = double<MvccStore>({ backend: { protection, commit: async () => events.add('commit') } });
   const monitor = new DamageMonitor(
     {
       clock,

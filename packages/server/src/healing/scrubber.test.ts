@@ -170,10 +170,10 @@ test('a block that the device cannot read is damage, and another error only ends
 });
 
 test('a stop ends a pause and the wait for a snapshot, without a warning', async (t) => {
-  for (const [stopMs, problems] of [
-    [0, []],
-    [firstPassMs + 500, []],
-    [2 * firstPassMs, [damageText]],
+  for (const [name, stopMs, problems] of [
+    ['before the first pass', 0, []],
+    ['in a pause of the first pass', firstPassMs + 500, []],
+    ['during the wait for a snapshot', 2 * firstPassMs, [damageText]],
   ] as const) {
     const { clock, log, member, start, flip, passes } = await setUp(t, 8 * mebibyte);
     member.saveSnapshot = () => new Deferred().promise;
@@ -181,7 +181,7 @@ test('a stop ends a pause and the wait for a snapshot, without a warning', async
     const scrubber = start();
     await clock.advanceAsync(stopMs);
     await scrubber.stop();
-    assert.deepEqual([clock.timerCount, passes(), log.takeProblems()], [0, [], problems]);
+    assert.deepEqual([clock.timerCount, passes(), log.takeProblems()], [0, [], problems], name);
   }
 });
 

@@ -146,19 +146,19 @@ test('a transaction counts for its first write, else its first read, else its fi
   const read = RequestOp.create({ requestRange: Range.request.create({ key: bytes('read/a') }) });
   const write = RequestOp.create({ requestPut: Put.request.create({ key: bytes('write/a') }) });
   const nested = RequestOp.create({ requestTxn: Txn.request.create({ success: [RequestOp.create(), write] }) });
-  const cases: [Init<etcdserverpb.TxnRequest>, string | undefined][] = [
-    [{ compare, success: [read, write] }, 'write/'],
-    [{ compare, success: [read], failure: [nested] }, 'write/'],
-    [{ compare, failure: [read] }, 'read/'],
-    [{ compare }, 'lock/'],
-    [{}, undefined],
+  const cases: [name: string, Init<etcdserverpb.TxnRequest>, string | undefined][] = [
+    ['a write after a read', { compare, success: [read, write] }, 'write/'],
+    ['a nested write in the failure branch', { compare, success: [read], failure: [nested] }, 'write/'],
+    ['a read and a comparison', { compare, failure: [read] }, 'read/'],
+    ['only a comparison', { compare }, 'lock/'],
+    ['an empty transaction', {}, undefined],
   ];
-  for (const [request, prefix] of cases) {
+  for (const [name, request, prefix] of cases) {
     const { send, amounts } = setUp();
     const message = Txn.request.encode(Txn.request.create(request));
     send(Txn.path, message);
     const row = [1, 0, 0, 0, prefix === 'write/' ? message.length : 0];
-    assert.deepEqual(amounts().prefixes, prefix === undefined ? {} : { [prefix]: row });
+    assert.deepEqual(amounts().prefixes, prefix === undefined ? {} : { [prefix]: row }, name);
   }
 });
 

@@ -220,15 +220,15 @@ test('an interval keeps only the named prefixes whose parents it keeps, and a ca
 });
 
 test('a row is empty only without any amount, and a report has 100 rows and the sum of the other top rows', () => {
-  for (const amounts of [
-    [1, 1, 0, 0],
-    [1, 0, 1, 0],
-    [1, 0, 0, 1],
-    [0, 0, 0, 1],
+  for (const [name, amounts] of [
+    ['a request with an error', [1, 1, 0, 0]],
+    ['a request with time on the event loop', [1, 0, 1, 0]],
+    ['a request with read bytes', [1, 0, 0, 1]],
+    ['read bytes without a request', [0, 0, 0, 1]],
   ] as const) {
     const tally = new Tally();
     tally.add(amounts[0], amounts[1], amounts[2], amounts[3], 0);
-    assert.equal(tally.isEmpty, false);
+    assert.equal(tally.isEmpty, false, name);
   }
   const rates = (requests: number) => ({ requests, errors: 0, loopMs: 0, readBytes: 0, writtenBytes: 0 });
   const row = (name: string, requests: number, parent = '') => ({ name, parent, ...rates(requests) });

@@ -53,8 +53,12 @@ test('with the autopilot a large request raises no alarm that would end at once'
 });
 
 test('compacted history does not count for the quota, whether it is deleted already or not', () => {
-  for (const compacted of [{ inUseBytes: 800 }, { freedBytes: 200 }, { pendingBytes: 100 }])
-    assert.deepEqual(allows(1000, compacted), [true, true]);
+  for (const [name, compacted] of [
+    ['free pages', { inUseBytes: 800 }],
+    ['freed pages that are still in use', { freedBytes: 200 }],
+    ['history that waits for its deletion', { pendingBytes: 100 }],
+  ] as const)
+    assert.deepEqual(allows(1000, compacted), [true, true], name);
   assert.deepEqual(allows(1000, { inUseBytes: 950, pendingBytes: 25 }), [false, false]);
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { memberDeps } from '../testing/member-deps.ts';
@@ -16,7 +17,7 @@ test('a start opens the files once, and only the autopilot gets others for files
     };
     const pilot: Pilot<string> = {
       config,
-      checkFiles: async () => unusable as never,
+      checkFiles: async () => (typeof unusable === 'object' ? double(unusable) : undefined),
       open: open('pilot'),
       canReplace: async () => false,
       examineFailure: async (failure) => ({ failure }),

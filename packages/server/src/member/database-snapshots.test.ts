@@ -102,15 +102,15 @@ test('a leader keeps the entries for a follower that is connected, up to a size'
 });
 
 test('few long entries stay if all members have them, and all of them while a member lags or is missing', async () => {
-  for (const [match, isConnected, firstIndex] of [
-    [300, true, 201],
-    [50, true, 51],
-    [300, false, 1],
+  for (const [name, match, isConnected, firstIndex] of [
+    ['all members have all entries', 300, true, 201],
+    ['a member lags', 50, true, 51],
+    ['a member is disconnected', 300, false, 1],
   ] as const) {
     const { snapshotter, raftStorage, followers, stop } = await makeSnapshotter(300);
     followers.set(2n, { match: 300, isConnected: true }).set(3n, { match, isConnected });
     for (const index of [100, 200, 300]) apply(snapshotter, index, three, index * mebibyte * 0.7);
-    assert.equal(raftStorage.firstIndex(), firstIndex);
+    assert.equal(raftStorage.firstIndex(), firstIndex, name);
     await stop();
   }
 });

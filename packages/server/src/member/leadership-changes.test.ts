@@ -111,17 +111,17 @@ test('a member ends the streams that require a leader after 3.5 election timeout
 });
 
 test('a member that starts without a leader skips most of its first timeout, and a stop leaves no timer', () => {
-  for (const [leader, runMs, advances] of [
-    [0n, 50, ['advance 8']],
-    [2n, 50, []],
-    [0n, 0, []],
+  for (const [name, leader, runMs, advances] of [
+    ['no leader', 0n, 50, ['advance 8']],
+    ['a known leader', 2n, 50, []],
+    ['a stop right after the start', 0n, 0, []],
   ] as const) {
     const { clock, effects, state, leadership } = lead();
     state.leader = leader;
     leadership.start();
     clock.advance(runMs);
     leadership.stop();
-    assert.deepEqual([effects, clock.timerCount], [advances, 0]);
+    assert.deepEqual([effects, clock.timerCount], [advances, 0], name);
   }
 });
 
@@ -163,16 +163,16 @@ test('a transfer fails at the request timeout if another member leads, and a fol
 });
 
 test('a member that stops transfers nothing unless it leads and has a successor', async () => {
-  for (const [change, line] of [
-    [{ leader: 2n }, 'info: skipped leadership transfer; local server is not leader'],
-    [{ isSoleVoter: true }, 'info: skipped leadership transfer for single voting member cluster'],
-    [{ successors: [] }, 'warn: leadership transfer failed'],
+  for (const [name, change, line] of [
+    ['a follower', { leader: 2n }, 'info: skipped leadership transfer; local server is not leader'],
+    ['the only voter', { isSoleVoter: true }, 'info: skipped leadership transfer for single voting member cluster'],
+    ['a leader without a successor', { successors: [] }, 'warn: leadership transfer failed'],
   ] as const) {
     const { clock, logger, effects, state, leadership, track } = lead();
     Object.assign(state, change);
     track(leadership.transferOnShutdown());
     await clock.settleAsync();
-    assert.deepEqual([effects, logger.lines], [['0 done'], [line]]);
+    assert.deepEqual([effects, logger.lines], [['0 done'], [line]], name);
   }
 });
 

@@ -159,16 +159,16 @@ test('leases start with their full TTL, and the requests end, if the former lead
 });
 
 test('leases start with their full TTL after an unplanned election, and if the member that is asked led another term', async () => {
-  for (const [term, predecessor] of [
-    [3, undefined],
-    [4, 1n],
-    [3, 3n],
+  for (const [name, term, predecessor] of [
+    ['an unplanned election', 3, undefined],
+    ['a predecessor that led an earlier term', 4, 1n],
+    ['a predecessor that has never led', 3, 3n],
   ] as const) {
     const { clock, members, elect } = start();
     await clock.advanceAsync(5_000);
     elect(term, 2n, predecessor);
     await clock.advanceAsync(electionMs);
-    assert.equal(members[1].expiryMs(), 5_000 + fullMs);
+    assert.equal(members[1].expiryMs(), 5_000 + fullMs, name);
   }
 });
 

@@ -128,11 +128,11 @@ function observe(applier: object, more: Partial<MemberStateMachineDeps> = {}) {
   const part = new Proxy({}, { get: (_, name) => (first: unknown) => events.push([name, first]) });
   const machine = new MemberStateMachine({
     ...{ clock, logger: silentLogger, stallMs: 1000, onBatchApplied() {} },
-    applier: Object.assign(applier, { advance() {} }) as unknown as Applier,
+    applier: double<Applier>(Object.assign(applier, { advance() {} })),
     state: { cluster: new Cluster({ backend }), backend, prepare: () => assert.fail('no snapshots here') },
     node: double<RawNode>({ applyConfChange: () => createConfState({}) }),
     onApplied: (_data, _tookMs, isSuccess) => events.push(['success', isSuccess]),
-    notify: (event) => event(part, undefined as never, undefined as never),
+    notify: (event) => event(part, double({}), double({})),
     ...more,
   });
   return { clock, events, backend, machine };

@@ -96,21 +96,22 @@ test('a healthy member asks nothing and logs nothing, and a stop ends the checks
 });
 
 test('a sync is slow after 1.5 seconds and hangs after five, or later with a long election timeout', () => {
-  for (const [role, electionMs, slowMs, hangMs] of [
-    ['follower', 1000, 2000, 5000],
-    ['leader', 1000, 2000, 5000],
-    ['follower', 3000, 4000, 9000],
+  for (const [name, role, electionMs, slowMs, hangMs] of [
+    ['a follower', 'follower', 1000, 2000, 5000],
+    ['a leader', 'leader', 1000, 2000, 5000],
+    ['a long election timeout', 'follower', 3000, 4000, 9000],
   ] as const) {
     const { logger, replica, effects, changesUntil } = watch(role, electionMs);
     replica.syncSinceMs = 0;
-    assert.deepEqual(changesUntil(12_000), [
-      `${slowMs} serving, slow`,
-      `${hangMs} unhealthy, a sync of the log hangs, no candidate, slow`,
-    ]);
+    assert.deepEqual(
+      changesUntil(12_000),
+      [`${slowMs} serving, slow`, `${hangMs} unhealthy, a sync of the log hangs, no candidate, slow`],
+      name,
+    );
     replica.syncSinceMs = undefined;
-    assert.deepEqual(changesUntil(14_000), [`${12_000 + Math.max(500, electionMs / 3)} serving`]);
-    assert.deepEqual(logger.lines, ['warn: this member is unhealthy', 'info: this member serves normally again']);
-    assert.deepEqual(effects, []);
+    assert.deepEqual(changesUntil(14_000), [`${12_000 + Math.max(500, electionMs / 3)} serving`], name);
+    assert.deepEqual(logger.lines, ['warn: this member is unhealthy', 'info: this member serves normally again'], name);
+    assert.deepEqual(effects, [], name);
   }
 });
 
@@ -213,14 +214,14 @@ test('a leader whose database is blocked or hangs hands over to a member with a 
 });
 
 test('a member with a full disk leaves the leadership to any other voter, but campaigns if it is the only one', () => {
-  for (const [role, voters, candidacy, moves] of [
-    ['leader', [1n, 2n, 3n], ', no candidate', ['move to 2']],
-    ['follower', [1n, 2n], ', no candidate', []],
-    ['follower', [1n], '', []],
+  for (const [name, role, voters, candidacy, moves] of [
+    ['a leader of three voters', 'leader', [1n, 2n, 3n], ', no candidate', ['move to 2']],
+    ['a follower of two voters', 'follower', [1n, 2n], ', no candidate', []],
+    ['the only voter', 'follower', [1n], '', []],
   ] as const) {
     const { state, replica, effects, changesUntil } = watch(role);
     [state.isDiskFull, replica.configuration.voters] = [true, [...voters]];
-    assert.deepEqual([changesUntil(2000), effects], [[`500 unhealthy, the disk is full${candidacy}`], moves]);
+    assert.deepEqual([changesUntil(2000), effects], [[`500 unhealthy, the disk is full${candidacy}`], moves], name);
   }
 });
 

@@ -153,20 +153,22 @@ test('with the strict check a member is removed only if the others keep a quorum
 });
 
 test('an update has the current role of the member, which needs a read for a learner beside old releases', async () => {
-  for (const [version, id, expected] of [
-    ['3.5.0', 2n, ['propose']],
-    ['3.5.0', 3n, ['read', 'propose']],
-    ['3.5.0', 9n, ['read', 'propose']],
-    ['3.7.0', 3n, ['propose']],
+  for (const [name, version, id, expected] of [
+    ['a voter beside 3.5', '3.5.0', 2n, ['propose']],
+    ['a learner beside 3.5', '3.5.0', 3n, ['read', 'propose']],
+    ['an unknown member beside 3.5', '3.5.0', 9n, ['read', 'propose']],
+    ['a learner beside 3.7', '3.7.0', 3n, ['propose']],
   ] as const) {
     const { changes, events, contexts } = setUp('dl', version);
     assert.equal(
       await outcomeOf(changes.update(id, ['http://new:1'], never)),
       id === 9n ? 'MemberNotFound' : 'changed',
+      name,
     );
     assert.deepEqual(
       [events, contexts.map(decodeMember)],
       [expected, [listed(id, 'http://new:1', { isLearner: id === 3n })]],
+      name,
     );
   }
   const { changes, state, events } = setUp('l', '3.5.0');
@@ -176,15 +178,15 @@ test('an update has the current role of the member, which needs a read for a lea
 });
 
 test('the leader promotes a learner that has nine tenths of its log, if the new quorum has started and works', async () => {
-  for (const [others, id, match, strict, lenient = strict] of [
-    ['lv', 2n, 90, 'changed'],
-    ['lv', 2n, 89, 'LearnerNotReady'],
-    ['lv', 2n, undefined, 'MemberNotFound'],
-    ['lv', 9n, 100, 'MemberNotFound'],
-    ['lv', 3n, 100, 'MemberNotLearner'],
-    ['lnn', 2n, 100, 'MemberNotEnoughStarted', 'changed'],
-    ['ldd', 2n, 100, 'LearnerNotReady', 'changed'],
-    ['lvd', 2n, 100, 'changed'],
+  for (const [name, others, id, match, strict, lenient = strict] of [
+    ['a learner with nine tenths of the log', 'lv', 2n, 90, 'changed'],
+    ['a learner that lags', 'lv', 2n, 89, 'LearnerNotReady'],
+    ['a learner without a known progress', 'lv', 2n, undefined, 'MemberNotFound'],
+    ['an unknown member', 'lv', 9n, 100, 'MemberNotFound'],
+    ['a voter', 'lv', 3n, 100, 'MemberNotLearner'],
+    ['two voters have not started', 'lnn', 2n, 100, 'MemberNotEnoughStarted', 'changed'],
+    ['two voters are down', 'ldd', 2n, 100, 'LearnerNotReady', 'changed'],
+    ['one voter is down', 'lvd', 2n, 100, 'changed'],
   ] as const) {
     for (const isStrict of [true, false]) {
       const { changes, state, events } = setUp(others, '3.7.0', isStrict);
@@ -193,6 +195,7 @@ test('the leader promotes a learner that has nine tenths of its log, if the new 
       assert.deepEqual(
         [await outcomeOf(changes.promote(id, '', never)), events],
         [expected, expected === 'changed' ? ['propose'] : []],
+        `${name}, strict: ${isStrict}`,
       );
     }
   }
@@ -200,18 +203,36 @@ test('the leader promotes a learner that has nine tenths of its log, if the new 
 
 test('a follower returns the verdict of the leader, and trusts a refusal after a retry only when it has caught up', async () => {
   const retry = { kind: 'retry', reason: '' } as const;
-  const cases: [id: bigint, PeerPromotion[], ErrorSymbol | undefined, string][] = [
-    [2n, [{ kind: 'promoted', members: [] }], undefined, 'changed'],
-    [2n, [{ kind: 'not-found' }], undefined, 'MemberNotFound'],
-    [2n, [{ kind: 'not-ready' }], undefined, 'LearnerNotReady'],
-    [2n, [{ kind: 'not-learner' }], undefined, 'MemberNotLearner'],
-    [2n, [{ kind: 'timeout' }], undefined, 'Timeout'],
-    [2n, [retry, { kind: 'not-ready' }], undefined, 'changed'],
-    [2n, [retry, { kind: 'not-learner' }], 'ErrGRPCNoLeader', 'Timeout'],
-    [2n, [retry, { kind: 'not-found' }], undefined, 'MemberNotFound'],
-    [3n, [retry, { kind: 'not-learner' }], undefined, 'MemberNotLearner'],
+  const cases: [name: string, id: bigint, PeerPromotion[], ErrorSymbol | undefined, string][] = [
+    ['a promotion', 2n, [{ kind: 'promoted', members: [] }], undefined, 'changed'],
+    ['an unknown member', 2n, [{ kind: 'not-found' }], undefined, 'MemberNotFound'],
+    ['a learner that lags', 2n, [{ kind: 'not-ready' }], undefined, 'LearnerNotReady'],
+    ['a member that is no learner', 2n, [{ kind: 'not-learner' }], undefined, 'MemberNotLearner'],
+    ['a timeout', 2n, [{ kind: 'timeout' }], undefined, 'Timeout'],
+    [
+      'a refusal after a retry, although the learner is promoted',
+      2n,
+      [retry, { kind: 'not-ready' }],
+      undefined,
+      'changed',
+    ],
+    [
+      'a refusal after a retry, and a read that fails',
+      2n,
+      [retry, { kind: 'not-learner' }],
+      'ErrGRPCNoLeader',
+      'Timeout',
+    ],
+    ['an unknown member after a retry', 2n, [retry, { kind: 'not-found' }], undefined, 'MemberNotFound'],
+    [
+      'a refusal after a retry for a member that was a voter before',
+      3n,
+      [retry, { kind: 'not-learner' }],
+      undefined,
+      'MemberNotLearner',
+    ],
   ];
-  for (const [id, responses, readError, expected] of cases) {
+  for (const [name, id, responses, readError, expected] of cases) {
     const { changes, state, cluster, clock, follow } = setUp('lv');
     follow(3n);
     state.readError = readError;
@@ -221,7 +242,7 @@ test('a follower returns the verdict of the leader, and trusts a refusal after a
     };
     const outcome = outcomeOf(changes.promote(id, '', never));
     await clock.advanceAsync(500);
-    assert.equal(await outcome, expected);
+    assert.equal(await outcome, expected, name);
   }
   const { changes, clock, follow } = setUp('lv');
   follow(0n);
@@ -231,17 +252,21 @@ test('a follower returns the verdict of the leader, and trusts a refusal after a
 });
 
 test('a single attempt tells whether its change was applied in time, and is cancelled otherwise', async () => {
-  for (const [nodeId, problem, expected] of [
-    [2n, '', true],
-    [9n, '', false],
-    [2n, 'rejection', false],
-    [2n, 'hang', false],
+  for (const [name, nodeId, problem, expected] of [
+    ['an applied change', 2n, '', true],
+    ['an unknown member', 9n, '', false],
+    ['a rejected proposal', 2n, 'rejection', false],
+    ['a proposal that hangs', 2n, 'hang', false],
   ] as const) {
     const { setup, changes, state, clock, events } = setUp('v');
     if (problem === 'rejection') setup.rejection = 'ErrGRPCNoLeader';
     state.hangs = problem === 'hang';
     const result = changes.proposeOnce({ type: ConfChangeKind.removeNode, nodeId, context: new Uint8Array(0) }, 4, 300);
     await clock.advanceAsync(300);
-    assert.deepEqual([await result, events], [expected, ['propose in term 4', ...(state.hangs ? ['cancel'] : [])]]);
+    assert.deepEqual(
+      [await result, events],
+      [expected, ['propose in term 4', ...(state.hangs ? ['cancel'] : [])]],
+      name,
+    );
   }
 });

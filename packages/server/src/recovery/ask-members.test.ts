@@ -115,7 +115,7 @@ test('a process without an open member waits, and tells whether it has damaged f
     ['starting', 'is starting', false],
   ] as const) {
     const other = await ask({ ...noPeerClient, autopilot: async () => JSON.stringify({ kind, id: '2' }) });
-    assert.deepEqual(other, { kind: 'waiting', url, problem, hasDamagedFiles });
+    assert.deepEqual(other, { kind: 'waiting', url, problem, hasDamagedFiles }, kind);
   }
 });
 

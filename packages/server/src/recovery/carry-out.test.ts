@@ -88,8 +88,12 @@ test('a plan that copies files needs room for them, unless it heals, rejoins or 
   await assert.rejects(recovery.carryOut(findings, plan), { code: 'disk/no-space' });
   assert.equal(await machine.disk.exists('/data'), false);
   const rejoin: Plan['work'] = { kind: 'rejoin', join: { clusterId: 7n, peerUrls: [] } };
-  for (const change of [{ space: undefined }, { heals: true }, { work: rejoin }])
-    await recovery.checkSpace({ ...plan, ...change });
+  for (const [name, change] of [
+    ['a plan that needs no space', { space: undefined }],
+    ['a healing', { heals: true }],
+    ['a rejoin', { work: rejoin }],
+  ] as const)
+    await assert.doesNotReject(recovery.checkSpace({ ...plan, ...change }), name);
   await recoveryOf(machine, { outputPath: '/output' }).checkSpace(plan);
 });
 

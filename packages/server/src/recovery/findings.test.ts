@@ -133,17 +133,22 @@ test('a dry run tries a healing and a salvage in a scratch directory, and change
   await machine.flip(databasePath, 'value');
   await machine.disk.makeDirectory('/scratch');
   const before = await treeOf(machine.disk);
-  for (const options of [{}, { salvages: true }, { outputPath: '/output' }]) {
+  for (const [name, options] of [
+    ['a healing', {}],
+    ['a salvage', { salvages: true }],
+    ['a salvage into another directory', { outputPath: '/output' }],
+  ] as const) {
     const recovery = recoveryOf(machine, { ...options, isDryRun: true }, { makeScratch: async () => '/scratch' });
     const { own, salvage } = await recovery.examine();
     const isSalvage = Object.keys(options).length > 0;
     assert.deepEqual(
       [own.healable?.place, typeof salvage],
       isSalvage ? [undefined, 'object'] : ['database', 'undefined'],
+      name,
     );
     const outside = (await treeOf(machine.disk)).filter((path) => !path.startsWith('/scratch/'));
     await recovery.close();
-    assert.deepEqual([outside, await treeOf(machine.disk)], [before, before]);
+    assert.deepEqual([outside, await treeOf(machine.disk)], [before, before], name);
   }
 });
 

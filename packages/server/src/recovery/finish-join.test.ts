@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { type Join, RecoveryFile } from '@quorate/recovery';
 import { ConfChangeKind, encodePromotion } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
@@ -25,11 +25,12 @@ async function join(promotes: boolean) {
   const proposeOnce = async (change: unknown) => {
     proposed.push(change);
     self.onProposal();
+    return true;
   };
   const storage = { memberId: 3n, cluster: { member: () => self }, directory: { layout } };
   const deps = { ...storage, clock, disk, config: { heartbeatMs, electionMs: 1000 }, serving };
   let hasEnded = false;
-  void finishJoin({ ...deps, replica: { linearizableRead } } as never, { proposeOnce } as never, record).then(() => {
+  void finishJoin(double({ ...deps, replica: { linearizableRead } }), double({ proposeOnce }), record).then(() => {
     hasEnded = true;
   });
   const after = async (timeMs: number) => {

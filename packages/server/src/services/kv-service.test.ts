@@ -100,21 +100,29 @@ test('each kind of response has the same values, whether they are short, long or
 test('a transaction reports its branch and whether it has written, also if the member has enclosed it', async (t) => {
   const { leader } = await startTimed(t);
   const [plain, inner] = [put({ key: a }), nested({ success: [put({ key: a })] })];
-  const table: [Init<etcdserverpb.TxnRequest>, succeeded: boolean, writes: boolean, responses: number][] = [
-    [{ success: [get({ key: a })] }, true, false, 1],
-    [{ compare: never, success: [get({ key: a })] }, false, false, 0],
-    [{ success: [plain] }, true, true, 1],
-    [{ compare: never, success: [plain] }, false, false, 0],
-    [{ success: [inner, get({ key: a })] }, true, true, 2],
-    [{ compare: never, success: [inner] }, false, false, 0],
-    [{ compare: never, failure: [inner] }, false, true, 1],
-    [{ success: [remove({ key: bytes('\0'), rangeEnd: bytes('\0') }), put({ key: b })] }, true, true, 2],
-  ];
-  for (const [request, succeeded, writes, responses] of table) {
+  const table: [name: string, Init<etcdserverpb.TxnRequest>, succeeded: boolean, writes: boolean, responses: number][] =
+    [
+      ['a read', { success: [get({ key: a })] }, true, false, 1],
+      ['a read in the other branch', { compare: never, success: [get({ key: a })] }, false, false, 0],
+      ['a put', { success: [plain] }, true, true, 1],
+      ['a put in the other branch', { compare: never, success: [plain] }, false, false, 0],
+      ['a nested put', { success: [inner, get({ key: a })] }, true, true, 2],
+      ['a nested put in the other branch', { compare: never, success: [inner] }, false, false, 0],
+      ['a nested put in the failure branch', { compare: never, failure: [inner] }, false, true, 1],
+      [
+        'a delete of all keys and a put',
+        { success: [remove({ key: bytes('\0'), rangeEnd: bytes('\0') }), put({ key: b })] },
+        true,
+        true,
+        2,
+      ],
+    ];
+  for (const [name, request, succeeded, writes, responses] of table) {
     const { response, notes } = await leader.finish(Txn, request);
     assert.deepEqual(
       [response.succeeded, response.responses.length, notes],
       [succeeded, responses, [{ succeeded, writes }]],
+      name,
     );
   }
 });

@@ -31,23 +31,20 @@ const times = (count: number, length: number): number[] => new Array(count).fill
 
 test('the chunks of a range stream double while they are small, and halve while they are large', async (t) => {
   const flags = ['--max-request-bytes=2000'];
-  for (const [lengths, counts] of [
-    [times(10, 0), [10]],
-    [times(71, 0), [10, 20, 40, 1]],
-    [times(25, 150), [10, 10, 5]],
-    [times(21, 1500), [10, 5, 2, 2, 2]],
+  for (const [name, lengths, counts] of [
+    ['one chunk', times(10, 0), [10]],
+    ['small values', times(71, 0), [10, 20, 40, 1]],
+    ['medium values', times(25, 150), [10, 10, 5]],
+    ['large values', times(21, 1500), [10, 5, 2, 2, 2]],
     // A chunk ends at 16 times the size of a request.
-    [
-      [...times(30, 0), ...times(20, 1900)],
-      [10, 20, 17, 3],
-    ],
+    ['large values after small values', [...times(30, 0), ...times(20, 1900)], [10, 20, 17, 3]],
   ] as const) {
     const { leader } = await startWith(t, lengths, { flags });
     const { responses, status } = await leader.finish(RangeStream, all);
     const chunks = responses.map(({ rangeResponse }) => rangeResponse ?? assert.fail());
-    assert.deepEqual([status, chunks.map(({ kvs }) => kvs.length)], ['OK', counts]);
+    assert.deepEqual([status, chunks.map(({ kvs }) => kvs.length)], ['OK', counts], name);
     const ends = chunks.map(({ header, count }) => [header?.revision, count]);
-    assert.deepEqual(ends, [...counts.slice(1).map(() => [undefined, 0]), [lengths.length + 1, lengths.length]]);
+    assert.deepEqual(ends, [...counts.slice(1).map(() => [undefined, 0]), [lengths.length + 1, lengths.length]], name);
   }
 });
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { CodedError, JoinedSource, SliceScheduler, type Steps } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { brokenPinError, newDraft } from '@quorate/state-machine';
 import { GrpcStatusError } from '@quorate/transport';
 import { LongResponse } from './long-response.ts';
@@ -35,7 +35,7 @@ function setUp() {
   const member = { clock, logger, serving, slices: new SliceScheduler(clock), memory: { responseBytes: 1e9 } };
   const open = ({ isApplied = false, ...settings }: CallSettings & { isApplied?: boolean } = {}) => {
     const call = new ScriptedCall(Range, settings);
-    const deps = { member: member as unknown as MemberContext, memory };
+    const deps = { member: double<MemberContext>(member), memory };
     const response = new LongResponse(deps, call, isApplied ? newDraft() : undefined);
     const { pin, size } = response.draft;
     const state = { isReleased: false };
@@ -53,23 +53,30 @@ function setUp() {
 
 test('an error of the store tells the client whether it may repeat its request, and releases the response', () => {
   const damage = new CodedError('bbolt/corrupt', 'page 7');
-  const table: [Error, isApplied: boolean, keepsDamage: boolean, status: string, line?: RegExp][] = [
-    [damage, false, false, 'MemberStalled'],
-    [damage, false, true, 'DamagedPage'],
-    [damage, true, false, 'AppliedResponseDamaged'],
-    [brokenPinError(), false, false, 'ResponseAborted', /^warn: ended a slow response/],
-    [brokenPinError(), true, false, 'AppliedResponseAborted', /^warn: ended a slow response/],
-    [new GrpcStatusError(GrpcStatus.Aborted, 'as it is'), false, false, 'as it is'],
-    [new Error('unexpected'), false, false, 'unexpected', /^error: failed to read a response$/],
+  const table: [name: string, Error, isApplied: boolean, keepsDamage: boolean, status: string, line?: RegExp][] = [
+    ['damage', damage, false, false, 'MemberStalled'],
+    ['damage that the member keeps', damage, false, true, 'DamagedPage'],
+    ['damage after an applied write', damage, true, false, 'AppliedResponseDamaged'],
+    ['a broken pin', brokenPinError(), false, false, 'ResponseAborted', /^warn: ended a slow response/],
+    [
+      'a broken pin after an applied write',
+      brokenPinError(),
+      true,
+      false,
+      'AppliedResponseAborted',
+      /^warn: ended a slow response/,
+    ],
+    ['a gRPC status', new GrpcStatusError(GrpcStatus.Aborted, 'as it is'), false, false, 'as it is'],
+    ['an unexpected error', new Error('unexpected'), false, false, 'unexpected', /^error: failed to read a response$/],
   ];
-  for (const [error, isApplied, keepsDamage, status, line = /^$/] of table) {
+  for (const [name, error, isApplied, keepsDamage, status, line = /^$/] of table) {
     const { logger, serving, open } = setUp();
     serving.keepsDamage = keepsDamage;
     const { call, response, state } = open({ isApplied });
     response.failWith(error);
-    assert.deepEqual([call.status, state.isReleased], [status, true]);
-    assert.deepEqual(call.limits, status.endsWith('Aborted') ? ['unread-responses'] : []);
-    assert.match(logger.lines.join(), line);
+    assert.deepEqual([call.status, state.isReleased], [status, true], name);
+    assert.deepEqual(call.limits, status.endsWith('Aborted') ? ['unread-responses'] : [], name);
+    assert.match(logger.lines.join(), line, name);
   }
   const { call, pin } = setUp().open();
   pin.onBroken?.();
@@ -100,13 +107,13 @@ test('a response counts its memory above 4 KiB until its client has read it, and
 test('a message counts as sent only if its client has got all of it', async () => {
   const sends = async (
     isSlow: boolean,
-    act: (call: ScriptedCall<never, never>) => void,
+    act: (call: ScriptedCall<etcdserverpb.RangeRequest, etcdserverpb.RangeResponse>) => void,
     source = new JoinedSource([messageOf(100)]),
   ) => {
     const { clock, open } = setUp();
     const { call, response } = open({ isSlow });
     const sent = response.write(source);
-    act(call as never);
+    act(call);
     await clock.settleAsync();
     return [await sent, call.responses.length, call.status];
   };
@@ -164,13 +171,21 @@ test('a response is prepared only as fast as there is memory, and no further whe
     const done: string[] = [];
     const prepared = response.prepare(growing(size, 40_000, done));
     await clock.advanceAsync(1000);
-    assert.deepEqual(done, ['a']);
+    assert.deepEqual(done, ['a'], ending);
     if (ending === 'memory') other.close();
     else if (ending === 'cancel') call.cancel();
     else response.fail('ErrGRPCStopped');
     await clock.settleAsync();
-    assert.deepEqual([(await Promise.race([prepared, { value: 'waits' }]))?.value, done.join(' ')], [result, steps]);
-    assert.deepEqual([state.isReleased, memory.bytes], ending === 'memory' ? [false, 120_000] : [true, 900_000]);
+    assert.deepEqual(
+      [(await Promise.race([prepared, { value: 'waits' }]))?.value, done.join(' ')],
+      [result, steps],
+      ending,
+    );
+    assert.deepEqual(
+      [state.isReleased, memory.bytes],
+      ending === 'memory' ? [false, 120_000] : [true, 900_000],
+      ending,
+    );
   }
 });
 
@@ -184,7 +199,7 @@ test('a preparation leaves the event loop between its slices, and its error fail
   assert.deepEqual(done, ['a']);
   void cancelled.response.prepare(growing(cancelled.size, 0, undone));
   cancelled.call.cancel();
-  const prepared = failing.response.prepare({ next: () => assert.fail('no step') } as never);
+  const prepared = failing.response.prepare(double<Steps<void>>({ next: () => assert.fail('no step') }));
   await clock.settleAsync();
   assert.deepEqual([done.length, undone, await prepared, failing.call.status], [4, [], undefined, 'no step']);
 });
@@ -192,10 +207,10 @@ test('a preparation leaves the event loop between its slices, and its error fail
 test('the rest of a response moves into memory for a compaction only if it fits and has no second reader', async () => {
   const message = messageOf(50_000);
   const freeBytes = limits.waitBytes - (message.length - 100);
-  for (const [otherBytes, isReopened, moves] of [
-    [freeBytes, false, true],
-    [freeBytes + 1, false, false],
-    [0, true, false],
+  for (const [name, otherBytes, isReopened, moves] of [
+    ['a rest that just fits', freeBytes, false, true],
+    ['a rest that is one byte too long', freeBytes + 1, false, false],
+    ['a second reader', 0, true, false],
   ] as const) {
     const { clock, memory, open, occupy } = setUp();
     occupy(otherBytes);
@@ -204,16 +219,17 @@ test('the rest of a response moves into memory for a compaction only if it fits 
     call.read(100);
     if (isReopened) call.source?.reopen();
     pin.onInWay?.('none');
-    assert.equal(pin.followsClient, !moves);
+    assert.equal(pin.followsClient, !moves, name);
     await clock.settleAsync();
     call.read(100);
     assert.deepEqual(
       [state.isReleased, pin.followsClient, memory.bytes],
       [moves, !moves, moves ? limits.waitBytes : otherBytes],
+      name,
     );
     call.read();
     await clock.settleAsync();
-    assert.deepEqual([call.response.kvs[0]?.value.length, memory.bytes], [50_000, otherBytes]);
+    assert.deepEqual([call.response.kvs[0]?.value.length, memory.bytes], [50_000, otherBytes], name);
   }
   const { clock, open } = setUp();
   const { call, response } = open();

@@ -42,17 +42,17 @@ test('only the requests that list, raise or disarm an alarm add an entry', async
   const { GET, ACTIVATE, DEACTIVATE } = AlarmAction;
   const { NONE, NOSPACE } = AlarmType;
   const table = [
-    [ACTIVATE, NONE, 0, 0],
-    [ACTIVATE, NOSPACE, 1, 1],
-    [GET, NONE, 1, 1],
-    [9, NOSPACE, 0, 0],
-    [DEACTIVATE, NOSPACE, 1, 1],
-    [GET, NONE, 0, 1],
+    ['raising no alarm', ACTIVATE, NONE, 0, 0],
+    ['raising an alarm', ACTIVATE, NOSPACE, 1, 1],
+    ['listing an alarm', GET, NONE, 1, 1],
+    ['an unknown action', 9, NOSPACE, 0, 0],
+    ['disarming an alarm', DEACTIVATE, NOSPACE, 1, 1],
+    ['listing no alarm', GET, NONE, 0, 1],
   ] as const;
-  for (const [action, alarm, alarms, entries] of table) {
+  for (const [name, action, alarm, alarms, entries] of table) {
     const before = leader.member.lastIndex();
     const response = await leader.call(Alarm, { action: double(action), alarm, memberId: 5n });
-    assert.deepEqual([response.alarms.length, leader.member.lastIndex() - before], [alarms, entries]);
+    assert.deepEqual([response.alarms.length, leader.member.lastIndex() - before], [alarms, entries], name);
   }
 });
 

@@ -12,15 +12,15 @@ test('costOfPlainPut accepts only puts with a key, a value and nothing else', ()
   const value = new Uint8Array(70_000).fill(2);
   assert.equal(costOfPlainPut(PutRequest.encode(PutRequest.create({ key, value }))), putCost(200, 70_000));
   assert.equal(costOfPlainPut(PutRequest.encode(PutRequest.create({ key }))), putCost(200, 0));
-  for (const other of [
-    { value },
-    { key, lease: 1n },
-    { key, value, prevKv: true },
-    { key, ignoreValue: true },
-    { key, ignoreLease: true },
-    {},
-  ]) {
-    assert.equal(costOfPlainPut(PutRequest.encode(PutRequest.create(other))), -1);
+  for (const [name, other] of [
+    ['no key', { value }],
+    ['a lease', { key, lease: 1n }],
+    ['prevKv', { key, value, prevKv: true }],
+    ['ignoreValue', { key, ignoreValue: true }],
+    ['ignoreLease', { key, ignoreLease: true }],
+    ['an empty request', {}],
+  ] as const) {
+    assert.equal(costOfPlainPut(PutRequest.encode(PutRequest.create(other))), -1, name);
   }
   // A new field has the number 15 and the value 1.
   for (const plain of [{ key }, { key, value }])

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors, etcdserverpb } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { StreamCall } from '@quorate/transport';
 import { SnapshotStreams } from './snapshot-streams.ts';
 
@@ -40,7 +40,7 @@ class SlowCall {
   };
 
   asCall(): StreamCall {
-    return Object.defineProperty({ ...this.call }, 'cancelled', { get: () => this.cancelled }) as unknown as StreamCall;
+    return Object.defineProperty(double<StreamCall>({ ...this.call }), 'cancelled', { get: () => this.cancelled });
   }
 
   read(): void {

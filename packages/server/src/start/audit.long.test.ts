@@ -90,18 +90,18 @@ test('a transaction counts as a write only if it has changed a key, also in a ne
   const ifMissing = [Compare.create({ key, version: 0 })];
   const create = RequestOp.create({ requestTxn: TxnRequest.create({ compare: ifMissing, success: [put] }) });
   const cases = [
-    [{ success: [remove] }, true, false],
-    [{ success: [create] }, true, true],
-    [{ success: [create] }, true, false],
-    [{ compare: ifMissing, failure: [create] }, false, false],
-    [{ compare: ifMissing }, false, false],
-    [{ compare: ifMissing, success: [create], failure: [remove] }, false, true],
+    ['a delete of a missing key', { success: [remove] }, true, false],
+    ['a nested put', { success: [create] }, true, true],
+    ['a nested comparison that fails', { success: [create] }, true, false],
+    ['a nested comparison that fails in the failure branch', { compare: ifMissing, failure: [create] }, false, false],
+    ['an empty failure branch', { compare: ifMissing }, false, false],
+    ['a delete in the failure branch', { compare: ifMissing, success: [create], failure: [remove] }, false, true],
   ] as const;
-  for (const [request] of cases) await call(client, services.KV.methods.Txn, request as object);
+  for (const [, request] of cases) await call(client, services.KV.methods.Txn, request as object);
   await member.stop();
   assert.deepEqual(
-    readLines(path).map(({ succeeded, writes }) => [succeeded, writes]),
-    cases.map(([, ...outcome]) => outcome),
+    readLines(path).map(({ succeeded, writes }, i) => [cases[i]?.[0], succeeded, writes]),
+    cases.map(([name, , ...outcome]) => [name, ...outcome]),
   );
 });
 

@@ -6,15 +6,15 @@ import { endpointsOf } from './with-clients.ts';
 
 test('an advertised port 0 becomes the port of a listener with its scheme, preferably on its host', () => {
   const bound = ['https://10.0.0.2:1', 'http://10.0.0.1:2', 'http://10.0.0.2:3'];
-  for (const [advertised, listeners, expected] of [
-    ['http://10.0.0.2:0', bound, 'http://10.0.0.2:3'],
-    ['http://name:0', bound, 'http://name:2'],
-    ['https://10.0.0.1:0', bound, 'https://10.0.0.1:1'],
-    ['http://10.0.0.2:9', bound, 'http://10.0.0.2:9'],
-    ['https://name:0', bound.slice(1), 'https://name:0'],
-    ['unix://socket:0', ['unix://socket:5'], 'unix://socket:0'],
+  for (const [name, advertised, listeners, expected] of [
+    ['a listener on the same host', 'http://10.0.0.2:0', bound, 'http://10.0.0.2:3'],
+    ['no listener on the same host', 'http://name:0', bound, 'http://name:2'],
+    ['the scheme counts before the host', 'https://10.0.0.1:0', bound, 'https://10.0.0.1:1'],
+    ['a port other than 0', 'http://10.0.0.2:9', bound, 'http://10.0.0.2:9'],
+    ['no listener with the scheme', 'https://name:0', bound.slice(1), 'https://name:0'],
+    ['a Unix socket', 'unix://socket:0', ['unix://socket:5'], 'unix://socket:0'],
   ] as const) {
-    assert.equal(withBoundPorts([parseMemberUrl(advertised)], listeners)[0]?.href, expected);
+    assert.equal(withBoundPorts([parseMemberUrl(advertised)], listeners)[0]?.href, expected, name);
   }
 });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { HandlerWrapper } from '@quorate/transport';
 import { combineWrappers } from './call-wrappers.ts';
 
@@ -15,16 +16,16 @@ test('the first wrapper sees a call first, and missing wrappers are skipped', ()
       handler(call);
     },
   });
-  for (const [names, expected] of [
-    ['', ''],
-    ['--', ''],
-    ['-a', 'aA'],
-    ['a-bc', 'abcABC'],
+  for (const [title, names, expected] of [
+    ['no wrappers', '', ''],
+    ['only missing wrappers', '--', ''],
+    ['one wrapper', '-a', 'aA'],
+    ['three wrappers', 'a-bc', 'abcABC'],
   ] as const) {
     seen = '';
     const combined = combineWrappers([...names].map((name) => (name === '-' ? undefined : wrapper(name))));
-    combined?.unary(() => {})(undefined as never, new Uint8Array());
-    combined?.stream(() => {})(undefined as never);
-    assert.equal(seen, expected);
+    combined?.unary(() => {})(double({}), new Uint8Array());
+    combined?.stream(() => {})(double({}));
+    assert.equal(seen, expected, title);
   }
 });

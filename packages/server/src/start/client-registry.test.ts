@@ -21,17 +21,17 @@ test('discovery uses TLS with a file, a secure scheme or without --discovery-ins
   const [plain, secure] = member.clientUrls.map((url) => new URL(url).host) as [string, string];
   const caFile = files.write(authority.certificate);
   const unverified = { caFile: '', insecureSkipTlsVerify: true };
-  for (const [endpoint, settings] of [
-    [plain, {}],
-    [secure, { caFile }],
-    [secure, { ...pair, caFile }],
-    [`https://${secure}`, unverified],
-    [secure, { ...unverified, insecureTransport: false }],
+  for (const [name, endpoint, settings] of [
+    ['plain text', plain, {}],
+    ['a CA file', secure, { caFile }],
+    ['a client certificate', secure, { ...pair, caFile }],
+    ['a secure scheme', `https://${secure}`, unverified],
+    ['no insecure transport', secure, { ...unverified, insecureTransport: false }],
   ] as const) {
     const registry = await open(endpoint, settings);
     t.after(() => registry.close());
     await registry.put('key', ` ${endpoint}\n`);
-    assert.equal(await registry.get('key'), endpoint);
+    assert.equal(await registry.get('key'), endpoint, name);
   }
   const { keyFile } = authority.issueFiles(files);
   await assert.rejects(open(secure, { certFile: pair.certFile, keyFile }), { code: 'tls/config' });

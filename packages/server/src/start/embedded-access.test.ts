@@ -45,12 +45,20 @@ test('--initial-auth without a password file needs a listener that verifies the 
 
 test('a member does not start with a restriction that it cannot obey, and names it as the caller has', async (t) => {
   const { clientTls, start } = setUp(t);
-  for (const [options, message] of [
-    [{ clientTls: { ...clientTls, trustedCaFile: '' } }, /^clientTls.clientCertAuth .*: set clientTls.trustedCaFile$/],
-    [{ clientTls: { allowedHostnames: ['app'] } }, /^clientTls.allowedHostnames cannot restrict access/],
-    [{ flags: { 'client-cert-auth': true } }, /^--client-cert-auth cannot restrict access/],
+  for (const [name, options, message] of [
+    [
+      'an option without a CA',
+      { clientTls: { ...clientTls, trustedCaFile: '' } },
+      /^clientTls.clientCertAuth .*: set clientTls.trustedCaFile$/,
+    ],
+    [
+      'an option without TLS',
+      { clientTls: { allowedHostnames: ['app'] } },
+      /^clientTls.allowedHostnames cannot restrict access/,
+    ],
+    ['a flag without TLS', { flags: { 'client-cert-auth': true } }, /^--client-cert-auth cannot restrict access/],
   ] as const)
-    await assert.rejects(start(options), { code: 'embed/option', message });
+    await assert.rejects(start(options), { code: 'embed/option', message }, name);
   const config = makeConfig(parseArguments(['--listen-peer-urls=http://127.0.0.1:0', '--peer-crl-file=crl']), {
     inMemory: true,
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { type Logger, silentLogger } from '@quorate/base';
+import { silentLogger } from '@quorate/base';
 import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
 import { insideOf } from './member-inside.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -61,8 +61,9 @@ test('a member forgets a closed client', async () => {
 test('a logger like Pino gets the fields first, and advised commands name this member', async () => {
   const [lines, dataDir] = [[] as [{ advice?: string }, string][], scratchDir('advice')];
   const warn = (...line: (typeof lines)[0]) => void lines.push(line);
-  const logger = { ...silentLogger, warn, [Symbol.for('pino.serializers')]: {} } as unknown as Logger;
+  const logger = { ...silentLogger, warn, [Symbol.for('pino.serializers')]: {} };
   const flags = { ...timing, 'quota-backend-bytes': 1e6, 'auto-compaction-retention': 0 };
+  // @ts-expect-error The type of this logger takes only the fields first.
   await using running = await startQuorate({ dataDir, logger, flags });
   await assert.rejects(running.client().put('a', 'x'.repeat(1_100_000)), { name: 'NoSpaceError' });
   const adviceFor = (text: string) => lines.find(([, message]) => message.includes(text))?.[0].advice ?? '';

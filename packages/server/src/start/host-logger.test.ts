@@ -14,7 +14,12 @@ function callsOf(traits: object): unknown[][] {
 
 test('a logger gets the message first, and each text with its commands completed', () => {
   const expected = [['plain!'], ['fields!', { id: 255n, advice: 'run!', error: new RangeError('far') }]];
-  for (const traits of [{}, { fields: {} }, { serializers: {} }]) assert.deepEqual(callsOf(traits), expected);
+  for (const [name, traits] of [
+    ['a plain logger', {}],
+    ['only the fields of Bunyan', { fields: {} }],
+    ['only the serializers of Bunyan', { serializers: {} }],
+  ] as const)
+    assert.deepEqual(callsOf(traits), expected, name);
 });
 
 test('Pino and Bunyan get the fields first, as JSON with hexadecimal ids', () => {

@@ -28,10 +28,10 @@ test('an event loop that is always busy has the delay of one turn, not of all tu
 });
 
 test('the histogram weighs a block or a suspension by its length, however long it is', () => {
-  for (const [blockMs, isSuspended] of [
-    [1_000, false],
-    [1_000, true],
-    [3_600_000, true],
+  for (const [name, blockMs, isSuspended] of [
+    ['a block of a second', 1_000, false],
+    ['a suspension of a second', 1_000, true],
+    ['a suspension of an hour', 3_600_000, true],
   ] as const) {
     const sum = { calls: 0, count: 0, seconds: 0 };
     const observe = (seconds: number, count = 1) => {
@@ -46,8 +46,8 @@ test('the histogram weighs a block or a suspension by its length, however long i
     } else delays.addTurn(blockMs, 2 * blockMs);
     delays.reset();
     // Half of the requests arrive during the block, and wait for half of it.
-    assert.ok(Math.abs((1000 * sum.seconds) / sum.count / (blockMs / 4) - 1) < 0.03);
-    assert.ok(sum.calls <= 101);
+    assert.ok(Math.abs((1000 * sum.seconds) / sum.count / (blockMs / 4) - 1) < 0.03, name);
+    assert.ok(sum.calls <= 101, name);
   }
 });
 

@@ -46,36 +46,55 @@ function recording(): { readonly logger: Logger; readonly logged: string[] } {
 
 test('invalid certificate settings are rejected with the messages of etcd', async () => {
   const none = join(files.path, 'none');
-  for (const [args, text] of [
+  for (const [name, args, text] of [
     [
+      'no certificate',
       [],
       'TLS key/cert (--cert-file, --key-file) must be provided for client url https://127.0.0.1:0 with HTTPS scheme',
     ],
-    [['--cert-file=c'], 'KeyFile and CertFile must both be present[key: , cert: c]'],
-    [['--key-file=k'], 'KeyFile and CertFile must both be present[key: k, cert: ]'],
+    ['a certificate without a key', ['--cert-file=c'], 'KeyFile and CertFile must both be present[key: , cert: c]'],
+    ['a key without a certificate', ['--key-file=k'], 'KeyFile and CertFile must both be present[key: k, cert: ]'],
     [
+      'a client certificate without a key',
       [...keyPair, '--client-cert-file=c'],
       'ClientKeyFile and ClientCertFile must both be present or both absent: key: , cert: c]',
     ],
-    [[`--cert-file=${none}`, `--key-file=${keyFile}`], `open ${none}: no such file or directory`],
-    [[...keyPair, `--trusted-ca-file=${none}`], `open ${none}: no such file or directory`],
-    [['--cipher-suites=TLS_AES_128_GCM_SHA256,nonsense'], 'unexpected TLS cipher suite "nonsense"'],
-  ] as const) {
-    assert.equal(await refusal(openClients(args)), text);
-  }
-  for (const [args, text] of [
-    [[], 'cannot listen on TLS for 127.0.0.1:0: KeyFile and CertFile are not presented'],
-    [['--peer-cert-file=c'], 'KeyFile and CertFile must both be present[key: , cert: c]'],
     [
+      'a missing certificate file',
+      [`--cert-file=${none}`, `--key-file=${keyFile}`],
+      `open ${none}: no such file or directory`,
+    ],
+    ['a missing CA file', [...keyPair, `--trusted-ca-file=${none}`], `open ${none}: no such file or directory`],
+    [
+      'an unknown cipher suite',
+      ['--cipher-suites=TLS_AES_128_GCM_SHA256,nonsense'],
+      'unexpected TLS cipher suite "nonsense"',
+    ],
+  ] as const) {
+    assert.equal(await refusal(openClients(args)), text, name);
+  }
+  for (const [name, args, text] of [
+    ['no peer certificate', [], 'cannot listen on TLS for 127.0.0.1:0: KeyFile and CertFile are not presented'],
+    [
+      'a peer certificate without a key',
+      ['--peer-cert-file=c'],
+      'KeyFile and CertFile must both be present[key: , cert: c]',
+    ],
+    [
+      'allowed common names and hostnames',
       [
         ...[`--peer-cert-file=${certFile}`, `--peer-key-file=${keyFile}`],
         ...['--peer-cert-allowed-cn=a,b', '--peer-cert-allowed-hostname=c'],
       ],
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a" "b"], hostnames=["c"])',
     ],
-    [['--cipher-suites=nonsense', '--peer-auto-tls'], 'unexpected TLS cipher suite "nonsense"'],
+    [
+      'an unknown cipher suite for peers',
+      ['--cipher-suites=nonsense', '--peer-auto-tls'],
+      'unexpected TLS cipher suite "nonsense"',
+    ],
   ] as const) {
-    assert.equal(await refusal(openPeers(args)), text);
+    assert.equal(await refusal(openPeers(args)), text, name);
   }
 });
 
@@ -92,13 +111,17 @@ test('a file that cannot be used is reported with its path and the problem', asy
   const noKey = 'tls: failed to parse private key';
   const withCertificate = (path: string, keyPath = keyFile) =>
     refusal(openClients([`--cert-file=${path}`, `--key-file=${keyPath}`]));
-  for (const [path, text] of [
-    [truncated, `${noPem}: the certificate in ${truncated} is cut or damaged`],
-    [empty, `${noPem}: ${empty} is empty`],
-    [binary, `${noPem}: ${binary} is in DER form; convert it by: openssl x509 -inform der -in ${binary} -out NEW_FILE`],
-    [files.path, `read ${files.path}: is a directory`],
+  for (const [name, path, text] of [
+    ['a truncated file', truncated, `${noPem}: the certificate in ${truncated} is cut or damaged`],
+    ['an empty file', empty, `${noPem}: ${empty} is empty`],
+    [
+      'a DER file',
+      binary,
+      `${noPem}: ${binary} is in DER form; convert it by: openssl x509 -inform der -in ${binary} -out NEW_FILE`,
+    ],
+    ['a directory', files.path, `read ${files.path}: is a directory`],
   ] as const) {
-    assert.equal(await withCertificate(path), text);
+    assert.equal(await withCertificate(path), text, name);
   }
   const badKeys = {
     [certFile]: `tls: failed to find any PEM data in key input: ${certFile} holds a certificate instead of a private key`,
@@ -163,7 +186,7 @@ test('TLS versions are checked before the member starts', () => {
       'cipher suites cannot be configured when only TLS1.3 is enabled',
     ],
   ] as const) {
-    assert.throws(() => makeConfig(parseArguments(line.split(' '))), { message });
+    assert.throws(() => makeConfig(parseArguments(line.split(' '))), { message }, line);
   }
   makeConfig(parseArguments(['--tls-min-version=', '--tls-max-version=']));
 });

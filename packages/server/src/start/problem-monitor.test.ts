@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { Member } from '../member/member.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 import { RecordedLog } from './testing/observations.ts';
@@ -12,7 +12,7 @@ function monitor(config: object = {}) {
   const facts = {
     leader: 1n,
     alarms: [] as string[],
-    kind: 'serving',
+    kind: 'serving' as Member['serving']['kind'],
     usedShare: 0,
     bytes: 1000,
     duringComparison() {},
@@ -27,7 +27,10 @@ function monitor(config: object = {}) {
     leader: () => facts.leader,
     alarms: () => facts.alarms,
     isConnectedTo: (id: bigint) => id === 1n,
-    compareMembers: async () => ({ evidence: facts.duringComparison() }),
+    compareMembers: async () => {
+      facts.duringComparison();
+      return { evidence: undefined };
+    },
   };
   const warningsAfter = async (checks: number, changes: Partial<typeof facts> = {}) => {
     Object.assign(facts, changes);
@@ -35,7 +38,7 @@ function monitor(config: object = {}) {
     await clock.advanceAsync(2000 * checks);
     return logger.lines.map(({ message }) => message);
   };
-  return { clock, logger, facts, warningsAfter, problems: new ProblemMonitor(member as unknown as Member) };
+  return { clock, logger, facts, warningsAfter, problems: new ProblemMonitor(double<Member>(member)) };
 }
 
 test('a member warns once after five checks without a leader, and names the members that it cannot reach', async () => {
@@ -51,7 +54,7 @@ test('a member warns once after five checks without a leader, and names the memb
 
 test('a member does not warn of a missing majority with the autopilot, or if the wait has just ended', async () => {
   assert.deepEqual(await monitor({ autopilot: {} }).warningsAfter(10, { leader: 0n }), []);
-  for (const change of [{ leader: 2n }, { kind: 'stopping' }]) {
+  for (const change of [{ leader: 2n }, { kind: 'stopping' }] as const) {
     const { facts, warningsAfter } = monitor();
     assert.deepEqual(await warningsAfter(5, { leader: 0n, duringComparison: () => Object.assign(facts, change) }), []);
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { authpb, etcdserverpb, GrpcStatus, hasDifference, type Init, services } from '@quorate/api';
+import { authpb, type ErrorSymbol, etcdserverpb, GrpcStatus, hasDifference, type Init, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { AlarmStore, AuthStore, anonymous, type Identity } from '@quorate/state-machine';
@@ -151,38 +151,64 @@ test('a member catches up first if an entry that it lacks could change the verdi
 
 test('a member refuses what the applier would refuse, but only when it is up to date', async () => {
   const unmarshal = 'grpc: error unmarshalling request: string field contains invalid UTF-8';
-  const table: [object, Request, user: string, error: string][] = [
-    [{ hasAuth: true }, ['put', { key: utf8ToBytes('z') }], 'al', 'ErrGRPCPermissionDenied'],
-    [{ hasAuth: true }, addRole, 'al', 'ErrGRPCPermissionDenied'],
-    [{ alarm: NOSPACE }, put, '', 'ErrGRPCNoSpace'],
-    [{ alarm: CORRUPT }, put, '', 'ErrGRPCCorrupt'],
-    [{}, ['authUserGet', { name: invalid }], '', unmarshal],
-    [{}, ['authUserGrantRole', { user: 'al', role: invalid }], '', unmarshal],
+  const table: [title: string, object, Request, user: string, error: string][] = [
+    [
+      'a put without permission',
+      { hasAuth: true },
+      ['put', { key: utf8ToBytes('z') }],
+      'al',
+      'ErrGRPCPermissionDenied',
+    ],
+    ['a new role without permission', { hasAuth: true }, addRole, 'al', 'ErrGRPCPermissionDenied'],
+    ['a NOSPACE alarm', { alarm: NOSPACE }, put, '', 'ErrGRPCNoSpace'],
+    ['a CORRUPT alarm', { alarm: CORRUPT }, put, '', 'ErrGRPCCorrupt'],
+    ['an invalid user name', {}, ['authUserGet', { name: invalid }], '', unmarshal],
+    ['an invalid role name', {}, ['authUserGrantRole', { user: 'al', role: invalid }], '', unmarshal],
   ];
-  for (const [settings, request, name, error] of table) {
+  for (const [title, settings, request, name, error] of table) {
     const { decide, user } = setUp('3.6.0', settings);
     const identity = name === '' ? anonymous : user(name);
-    assert.deepEqual([await decide(request, identity), await decide(request, identity, true)], ['catches up', error]);
+    assert.deepEqual(
+      [await decide(request, identity), await decide(request, identity, true)],
+      ['catches up', error],
+      title,
+    );
   }
 });
 
 test('a request that would stop another member is refused with its name, and passes beside other releases', async () => {
   const options = { noPassword: false };
-  const table: [Request, user: string, refusedBy: string, acceptedBy: string][] = [
-    [alarmOf(AlarmAction.ACTIVATE, 9), 'root', '3.5.0', '3.4.0'],
-    [['authUserAdd', { name: 'bo', password: invalid, options }], 'root', '3.7.1', '3.6.0'],
-    [['authUserChangePassword', { name: 'al', password: invalid }], 'root', '3.7.1', '3.6.0'],
-    [['authRoleGet', { role: invalid }], 'root', '3.7.1', '3.6.0'],
-    [put, invalid, '3.7.1', '3.6.0'],
+  const table: [title: string, Request, user: string, refusedBy: string, acceptedBy: string][] = [
+    ['an unknown alarm type', alarmOf(AlarmAction.ACTIVATE, 9), 'root', '3.5.0', '3.4.0'],
+    [
+      'a new user with an invalid password',
+      ['authUserAdd', { name: 'bo', password: invalid, options }],
+      'root',
+      '3.7.1',
+      '3.6.0',
+    ],
+    [
+      'a change to an invalid password',
+      ['authUserChangePassword', { name: 'al', password: invalid }],
+      'root',
+      '3.7.1',
+      '3.6.0',
+    ],
+    ['an invalid role name', ['authRoleGet', { role: invalid }], 'root', '3.7.1', '3.6.0'],
+    ['a put by a user with an invalid name', put, invalid, '3.7.1', '3.6.0'],
   ];
-  for (const [request, name, refusedBy, acceptedBy] of table) {
+  for (const [title, request, name, refusedBy, acceptedBy] of table) {
     const verdictOf = (release: string) => {
       const { decide, user, apply } = setUp(release);
       apply(['authRoleAdd', { name: invalid }]);
       return decide(request, user(name), true);
     };
-    assert.match(await verdictOf(refusedBy), /^etcdserver: the request is not safe for another member: m3 stops on/);
-    assert.equal(await verdictOf(acceptedBy), 'proposed');
+    assert.match(
+      await verdictOf(refusedBy),
+      /^etcdserver: the request is not safe for another member: m3 stops on/,
+      title,
+    );
+    assert.equal(await verdictOf(acceptedBy), 'proposed', title);
   }
   const { decide, state } = setUp('3.5.0');
   for (const request of [
@@ -213,19 +239,20 @@ test('the gate asks for releases only if the cluster version admits a difference
 
 test('a write survives a change of the leader while its member catches up, but no other failure', () => {
   const { reads, begin } = setUp('3.6.0');
-  const ending = (isCancelled: boolean, ...results: (string | undefined)[]) => {
+  const ending = (isCancelled: boolean, ...results: (ErrorSymbol | undefined)[]) => {
     const { call, steps } = begin(addRole);
     if (isCancelled) call.cancel();
     for (const result of results) {
       const read = reads.shift() as PendingRead;
       if (result === undefined) read.readable();
-      else read.failed(result as never);
+      else read.failed(result);
     }
     return [...steps, call.status, reads.length];
   };
   assert.deepEqual(ending(false, 'ErrGRPCLeaderChanged', undefined), ['repeated', 'open', 0]);
   assert.deepEqual(ending(false, 'ErrGRPCTimeout'), ['ErrGRPCTimeout', 0]);
-  for (const result of ['ErrGRPCLeaderChanged', undefined]) assert.deepEqual(ending(true, result), ['cancelled', 0]);
+  for (const result of ['ErrGRPCLeaderChanged', undefined] as const)
+    assert.deepEqual(ending(true, result), ['cancelled', 0]);
 });
 
 test('beside old patches, only the revocation of an administrator gets an auth revision that is never old', () => {
@@ -236,6 +263,10 @@ test('beside old patches, only the revocation of an administrator gets an auth r
   ] as const) {
     const { gate, user } = setUp(release, { hasAuth: true });
     const { username, authRevision } = gate.revokerOf(user(name)) as Identity;
-    assert.deepEqual([username, authRevision > 2 ** 32, gate.revokerOf(undefined)], [name, isChanged, undefined]);
+    assert.deepEqual(
+      [username, authRevision > 2 ** 32, gate.revokerOf(undefined)],
+      [name, isChanged, undefined],
+      `${name} beside ${release}`,
+    );
   }
 });

@@ -124,20 +124,20 @@ test('a long delete is refused only if the memory of the key index cannot hold i
 
 test('only a put or a delete that reads a value or deletes a range has a cost to check', () => {
   const { key } = all;
-  for (const [fields, reads] of [
-    [{ value: key, lease: 7n, ignoreLease: true }, false],
-    [{ prevKv: true }, true],
-    [{ ignoreValue: true }, true],
+  for (const [name, fields, reads] of [
+    ['a put with a value and a lease', { value: key, lease: 7n, ignoreLease: true }, false],
+    ['a put with prevKv', { prevKv: true }, true],
+    ['a put with ignoreValue', { ignoreValue: true }, true],
   ] as const) {
     const put = PutRequest.create({ key, ...fields });
-    assert.deepEqual(readsOfPut(put)?.success[0]?.requestPut, reads ? put : undefined);
+    assert.deepEqual(readsOfPut(put)?.success[0]?.requestPut, reads ? put : undefined, name);
   }
-  for (const [fields, reads] of [
-    [{}, false],
-    [all, true],
-    [{ prevKv: true }, true],
+  for (const [name, fields, reads] of [
+    ['a delete of one key', {}, false],
+    ['a delete of a range', all, true],
+    ['a delete with prevKv', { prevKv: true }, true],
   ] as const) {
     const request = DeleteRangeRequest.create({ key, ...fields });
-    assert.deepEqual(readsOfDelete(request)?.success[0]?.requestDeleteRange, reads ? request : undefined);
+    assert.deepEqual(readsOfDelete(request)?.success[0]?.requestDeleteRange, reads ? request : undefined, name);
   }
 });

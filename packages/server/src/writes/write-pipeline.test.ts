@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { Access, type AccessDeps } from '../auth/access.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { ScriptedCall } from '../services/testing/scripted-call.ts';
@@ -15,7 +16,7 @@ function setUp(changes: object = {}) {
   const proposed: unknown[][] = [];
   const reads: { readable(): void }[] = [];
   const state = { applied: 10, committed: 10 };
-  const auth = { isEnabled: true, revision: 5 };
+  const auth = { isEnabled: true, revision: 5, permissions: {} };
   const deps = {
     ...{
       auth,
@@ -36,7 +37,7 @@ function setUp(changes: object = {}) {
       propose: (
         field: number,
         _: unknown,
-        outcome: { name: string },
+        outcome: Write['outcome'] & { name?: string },
         user?: { username: string },
         from?: object,
         extraBytes?: number,
@@ -44,11 +45,12 @@ function setUp(changes: object = {}) {
     },
     ...changes,
   };
-  const access = new Access(deps as unknown as AccessDeps, { clientCertAuth: false });
+  const access = new Access(double<AccessDeps>(deps), { clientCertAuth: false });
   const callOf = (token = 'al.1') => new ScriptedCall(Put, { metadata: { token } });
-  const writes = new WritePipeline({ ...deps, access } as unknown as WritePipelineDeps);
+  const writes = new WritePipeline(double<WritePipelineDeps>({ ...deps, access }));
   const propose = (field: number, write: Partial<Write> = {}, call = callOf()) => {
-    writes.admit({ call, field, request, outcome: { name: 'own', extraBytes: 7 } as never, ...write });
+    const outcome = { ...double<Write['outcome']>({ extraBytes: 7 }), name: 'own' };
+    writes.admit({ call, field, request, outcome, ...write });
     return call;
   };
   return { writes, access, auth, state, reads, proposed, callOf, propose };

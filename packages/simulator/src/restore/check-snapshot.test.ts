@@ -54,18 +54,18 @@ test('a snapshot that equals the log passes, and every difference is reported', 
   assert.deepEqual(violations({}), []);
   // The snapshot may end at an earlier entry.
   assert.deepEqual(violations({ index: 2, revision: 2, records: [put(2, 1, first)] }), []);
-  const cases: readonly (readonly [Partial<DatabaseContent>, RegExp])[] = [
-    [{ records: [put(2, 1, first)] }, /0 of 1 records of revision 3/],
-    [{ records: [put(3, 2, second)] }, /0 of 1 records of revision 2/],
-    [{ records: [put(2, 1, first), put(3, 2, first)] }, /record 3\.0 of k differs from the log/],
-    [{ index: 2 }, /the log is at revision 2/],
-    [{ index: 4 }, /contains entries up to 4, and 3 were applied/],
-    [{ leases: new Map() }, /has 0 leases of 1/],
-    [{ leases: new Map([[8n, 5]]) }, /has lease 8, which does not exist/],
-    [{ compactRevision: 2 }, /compacted at 2, by the log at -1/],
-    [{ problems: ['page 3: reached twice'] }, /page 3: reached twice/],
+  const cases: readonly (readonly [name: string, Partial<DatabaseContent>, RegExp])[] = [
+    ['a missing last record', { records: [put(2, 1, first)] }, /0 of 1 records of revision 3/],
+    ['a missing first record', { records: [put(3, 2, second)] }, /0 of 1 records of revision 2/],
+    ['a wrong value', { records: [put(2, 1, first), put(3, 2, first)] }, /record 3\.0 of k differs from the log/],
+    ['a revision after the index', { index: 2 }, /the log is at revision 2/],
+    ['an index after the log', { index: 4 }, /contains entries up to 4, and 3 were applied/],
+    ['a missing lease', { leases: new Map() }, /has 0 leases of 1/],
+    ['an unknown lease', { leases: new Map([[8n, 5]]) }, /has lease 8, which does not exist/],
+    ['a compaction that the log lacks', { compactRevision: 2 }, /compacted at 2, by the log at -1/],
+    ['a problem of the file', { problems: ['page 3: reached twice'] }, /page 3: reached twice/],
   ];
-  for (const [content, expected] of cases) assert.match(violations(content).join('\n'), expected);
+  for (const [name, content, expected] of cases) assert.match(violations(content).join('\n'), expected, name);
 });
 
 test('a snapshot contains all revisions from before the request, and none from after the first response', () => {

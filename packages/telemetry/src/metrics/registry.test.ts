@@ -47,7 +47,7 @@ test('formatGoFloat formats numbers like Go', () => {
     [0.00001, '1e-05'],
     [Infinity, '+Inf'],
   ] as const) {
-    assert.equal(formatGoFloat(value), text);
+    assert.equal(formatGoFloat(value), text, String(value));
   }
 });
 

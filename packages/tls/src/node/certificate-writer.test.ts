@@ -27,11 +27,11 @@ test('OpenSSL verifies a certificate of each kind of issuer, whose hash fits its
       usages: [],
     };
     const child = new X509Certificate(writeCertificate(fields, issuerOf(parent.raw, root.privateKey)));
-    assert.deepEqual([child.verify(root.publicKey), child.checkIssued(parent)], [true, true]);
+    assert.deepEqual([child.verify(root.publicKey), child.checkIssued(parent)], [true, true], key);
     const parsed = new ParsedCertificate(child);
-    assert.equal(objectIdText(readElements(parsed.signatureAlgorithm)[0]?.content), algorithm);
-    assert.deepEqual(parsed.elementsOf(extensionIds.authorityKeyId)?.[0]?.content, root.keyId);
-    assert.deepEqual([Date.parse(child.validFrom), parsed.notAfterMs], [+validity.notBefore, +validity.notAfter]);
+    assert.equal(objectIdText(readElements(parsed.signatureAlgorithm)[0]?.content), algorithm, key);
+    assert.deepEqual(parsed.elementsOf(extensionIds.authorityKeyId)?.[0]?.content, root.keyId, key);
+    assert.deepEqual([Date.parse(child.validFrom), parsed.notAfterMs], [+validity.notBefore, +validity.notAfter], key);
   }
 });
 
@@ -74,22 +74,22 @@ test('a revocation list is signed, and has its optional fields only if they have
 });
 
 test('addresses, integers, lengths and times have the bytes that DER prescribes', () => {
-  const cases: [Buffer, string][] = [
-    [addressBytes('10.0.0.255'), '0a0000ff'],
-    [addressBytes('::'), '0'.repeat(32)],
-    [addressBytes('1:2::a'), `00010002${'0'.repeat(20)}000a`],
-    [addressBytes('1:2:3:4:5:6:7:8'), '00010002000300040005000600070008'],
-    [integer(hex('')), '020100'],
-    [integer(hex('0000')), '020100'],
-    [integer(hex('00007f00')), '02027f00'],
-    [integer(hex('80')), '02020080'],
-    [der(4, Buffer.alloc(127)).subarray(0, 2), '047f'],
-    [der(4, Buffer.alloc(128)).subarray(0, 3), '048180'],
-    [der(4, Buffer.alloc(256)).subarray(0, 4), '04820100'],
-    [time(validity.notBefore), `170d${Buffer.from('491231235959Z').toString('hex')}`],
-    [time(validity.notAfter), `180f${Buffer.from('20500101000000Z').toString('hex')}`],
+  const cases: [name: string, Buffer, string][] = [
+    ['an IPv4 address', addressBytes('10.0.0.255'), '0a0000ff'],
+    ['the unspecified IPv6 address', addressBytes('::'), '0'.repeat(32)],
+    ['a shortened IPv6 address', addressBytes('1:2::a'), `00010002${'0'.repeat(20)}000a`],
+    ['a full IPv6 address', addressBytes('1:2:3:4:5:6:7:8'), '00010002000300040005000600070008'],
+    ['an integer without bytes', integer(hex('')), '020100'],
+    ['the integer 0', integer(hex('0000')), '020100'],
+    ['an integer with leading zeros', integer(hex('00007f00')), '02027f00'],
+    ['an integer with its high bit set', integer(hex('80')), '02020080'],
+    ['the longest short length', der(4, Buffer.alloc(127)).subarray(0, 2), '047f'],
+    ['a length in one extra byte', der(4, Buffer.alloc(128)).subarray(0, 3), '048180'],
+    ['a length in two extra bytes', der(4, Buffer.alloc(256)).subarray(0, 4), '04820100'],
+    ['the last UTCTime', time(validity.notBefore), `170d${Buffer.from('491231235959Z').toString('hex')}`],
+    ['the first GeneralizedTime', time(validity.notAfter), `180f${Buffer.from('20500101000000Z').toString('hex')}`],
   ];
-  for (const [bytes, expected] of cases) assert.equal(bytes.toString('hex'), expected);
+  for (const [name, bytes, expected] of cases) assert.equal(bytes.toString('hex'), expected, name);
 });
 
 test('a value needs a definite length of at most four bytes, and must end within its parent', () => {

@@ -75,19 +75,28 @@ test('a server serves only the clients that pass all checks, and logs who is rej
   const member = { name: 'member' };
   const revoked = leaf(root, member);
   revoke(revoked.serial);
-  for (const [options, expected] of [
-    [ownerOf(leaf(root, member)), /^served$/],
-    [{}, /^warn: tls: client didn't provide a certificate$/],
-    [ownerOf(leaf(authority(), member)), /^warn: .*signed by unknown authority$/],
+  for (const [name, options, expected] of [
+    ['a valid certificate', ownerOf(leaf(root, member)), /^served$/],
+    ['no certificate', {}, /^warn: tls: client didn't provide a certificate$/],
+    ['an unknown CA', ownerOf(leaf(authority(), member)), /^warn: .*signed by unknown authority$/],
     [
+      'a duplicate extension',
       ownerOf(leaf(root, { ...member, extensions: [unknownExtension(false), unknownExtension(false)] })),
       /duplicate ext/,
     ],
-    [ownerOf(leaf(root)), /^warn: client certificate authentication failed$/],
-    [ownerOf(leaf(root, { ...member, hosts: ['a.test'] })), /"127.0.0.1" does not match any of DNSNames/],
-    [{ ...ownerOf(revoked), servername: 'etcd', checkServerIdentity: () => undefined }, /serial \w+ revoked$/],
+    ['another common name', ownerOf(leaf(root)), /^warn: client certificate authentication failed$/],
+    [
+      'another host',
+      ownerOf(leaf(root, { ...member, hosts: ['a.test'] })),
+      /"127.0.0.1" does not match any of DNSNames/,
+    ],
+    [
+      'a revoked certificate',
+      { ...ownerOf(revoked), servername: 'etcd', checkServerIdentity: () => undefined },
+      /serial \w+ revoked$/,
+    ],
   ] as const)
-    assert.match(await visit(options), expected);
+    assert.match(await visit(options), expected, name);
   for (const line of lines) assert.match(String(line['remote-addr']), /^127\.0\.0\.1:\d+$/);
   const last = lines.at(-1) ?? {};
   assert.deepEqual(

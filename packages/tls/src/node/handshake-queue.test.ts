@@ -3,10 +3,11 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { double } from '@quorate/base/testing';
 import { HandshakeQueue } from './handshake-queue.ts';
 
 function socket(): Socket {
-  return new Duplex({ read() {}, write: (_, __, done) => done() }) as unknown as Socket;
+  return double<Socket>(new Duplex({ read() {}, write: (_, __, done) => done() }));
 }
 
 function make(limits: { readonly activeMax: number; readonly pendingMax: number; readonly startedMax?: number }) {

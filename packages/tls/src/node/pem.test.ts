@@ -91,7 +91,7 @@ test('the content of a key tells its format, whatever its label says', () => {
     for (const label of ['PRIVATE KEY', 'EC PRIVATE KEY', 'RSA PRIVATE KEY']) {
       const text = String(key.export({ type, format: 'pem' }));
       const relabelled = text.replace(/(?:EC |RSA )?PRIVATE KEY/g, label);
-      assert.equal(String(normalizeKey(Buffer.from(relabelled))), text);
+      assert.equal(String(normalizeKey(Buffer.from(relabelled))), text, `${type} as ${label}`);
     }
   }
 });

@@ -30,21 +30,46 @@ function setUp(t: TestContext) {
 test('settings that conflict, and files that cannot be used, are rejected with the text of etcd', async (t) => {
   const { files, pair, open } = setUp(t);
   const damaged = pem('CERTIFICATE', Buffer.of(0x30, 0));
-  const cases: [Partial<TlsSettings>, RegExp][] = [
-    [{ keyFile: '' }, /^KeyFile and CertFile must both be present/],
-    [{ certFile: '' }, /^KeyFile and CertFile must both be present/],
-    [{ clientCertFile: pair.certFile }, /^ClientKeyFile and ClientCertFile must both/],
-    [{ clientKeyFile: pair.keyFile }, /^ClientKeyFile and ClientCertFile must both/],
-    [{ allowedCommonNames: ['a'], allowedHostnames: ['b'] }, /mutually exclusive \(cns=\["a"\], hostnames=\["b"\]\)/],
-    [{ cipherSuites: ['TLS_NONE'] }, /^unexpected TLS cipher suite "TLS_NONE"$/],
-    [{ certFile: `${files.path}/missing` }, /^open .*missing: no such file or directory$/],
-    [{ keyFile: files.path }, /^read .*: is a directory$/],
-    [{ keyFile: files.write(issuer.issue().key) }, /^tls: private key does not match public key: .* is not the key/],
-    [{ clientCertFile: pair.keyFile, clientKeyFile: pair.keyFile }, /but did find a private key/],
-    [{ trustedCaFile: files.write('text') }, /^no certificate in /],
-    [{ trustedCaFile: files.write(damaged + issuer.certificate) }, /^certificate 1 of 2 in .* is damaged$/],
+  const cases: [name: string, Partial<TlsSettings>, RegExp][] = [
+    ['a certificate without a key', { keyFile: '' }, /^KeyFile and CertFile must both be present/],
+    ['a key without a certificate', { certFile: '' }, /^KeyFile and CertFile must both be present/],
+    [
+      'a client certificate without a key',
+      { clientCertFile: pair.certFile },
+      /^ClientKeyFile and ClientCertFile must both/,
+    ],
+    [
+      'a client key without a certificate',
+      { clientKeyFile: pair.keyFile },
+      /^ClientKeyFile and ClientCertFile must both/,
+    ],
+    [
+      'allowed common names and hostnames',
+      { allowedCommonNames: ['a'], allowedHostnames: ['b'] },
+      /mutually exclusive \(cns=\["a"\], hostnames=\["b"\]\)/,
+    ],
+    ['an unknown cipher suite', { cipherSuites: ['TLS_NONE'] }, /^unexpected TLS cipher suite "TLS_NONE"$/],
+    ['a missing file', { certFile: `${files.path}/missing` }, /^open .*missing: no such file or directory$/],
+    ['a directory', { keyFile: files.path }, /^read .*: is a directory$/],
+    [
+      'the key of another certificate',
+      { keyFile: files.write(issuer.issue().key) },
+      /^tls: private key does not match public key: .* is not the key/,
+    ],
+    [
+      'a key as the client certificate',
+      { clientCertFile: pair.keyFile, clientKeyFile: pair.keyFile },
+      /but did find a private key/,
+    ],
+    ['a CA file without a certificate', { trustedCaFile: files.write('text') }, /^no certificate in /],
+    [
+      'a damaged certificate in the CA file',
+      { trustedCaFile: files.write(damaged + issuer.certificate) },
+      /^certificate 1 of 2 in .* is damaged$/,
+    ],
   ];
-  for (const [settings, message] of cases) await assert.rejects(open(settings), { code: 'tls/config', message });
+  for (const [name, settings, message] of cases)
+    await assert.rejects(open(settings), { code: 'tls/config', message }, name);
 });
 
 test('the problem of a certificate and its key names the file and what it contains', () => {
@@ -55,21 +80,26 @@ test('the problem of a certificate and its key names the file and what it contai
     const { pem: cert, privateKey } = leaf(undefined, { key: kind });
     return [cert, privateKey.export({ type: 'pkcs8', format: 'pem' })] as const;
   };
-  for (const [cert, content, expected] of [
-    [own.cert, own.key, /^none$/],
-    [...rsaPair('RSA-1024'), /^none$/],
-    [...rsaPair('RSA-512'), /key in K has 512 bits/],
-    ['', own.key, /C is empty$/],
-    ['text', own.key, /C holds no certificate$/],
-    [new X509Certificate(own.cert).raw, own.key, /C is in DER form; convert it by: openssl x509/],
-    [pem('CERTIFICATE', Buffer.of(1)), own.key, /certificate in C is cut or damaged$/],
-    [own.cert, 'text', /K holds no private key$/],
-    [own.cert, own.cert, /K holds a certificate instead/],
-    [own.cert, key.export({ type: 'pkcs8', format: 'der' }), /K is in DER form; convert it by: openssl pkey/],
-    [own.cert, pem('ENCRYPTED PRIVATE KEY', Buffer.of(1)), /K is encrypted with a passphrase/],
-    [own.cert, pem('PRIVATE KEY', Buffer.of(1)), /key in K is cut or damaged$/],
+  for (const [name, cert, content, expected] of [
+    ['a valid pair', own.cert, own.key, /^none$/],
+    ['the shortest valid RSA key', ...rsaPair('RSA-1024'), /^none$/],
+    ['a short RSA key', ...rsaPair('RSA-512'), /key in K has 512 bits/],
+    ['an empty certificate file', '', own.key, /C is empty$/],
+    ['a text as the certificate', 'text', own.key, /C holds no certificate$/],
+    ['a DER certificate', new X509Certificate(own.cert).raw, own.key, /C is in DER form; convert it by: openssl x509/],
+    ['a damaged certificate', pem('CERTIFICATE', Buffer.of(1)), own.key, /certificate in C is cut or damaged$/],
+    ['a text as the key', own.cert, 'text', /K holds no private key$/],
+    ['a certificate as the key', own.cert, own.cert, /K holds a certificate instead/],
+    [
+      'a DER key',
+      own.cert,
+      key.export({ type: 'pkcs8', format: 'der' }),
+      /K is in DER form; convert it by: openssl pkey/,
+    ],
+    ['an encrypted key', own.cert, pem('ENCRYPTED PRIVATE KEY', Buffer.of(1)), /K is encrypted with a passphrase/],
+    ['a damaged key', own.cert, pem('PRIVATE KEY', Buffer.of(1)), /key in K is cut or damaged$/],
   ] as const)
-    assert.match(problem(cert, content), expected);
+    assert.match(problem(cert, content), expected, name);
 });
 
 test('an error without a text of etcd keeps its message or its code', () => {
@@ -79,17 +109,25 @@ test('an error without a text of etcd keeps its message or its code', () => {
 });
 
 test('the versions must be known and in order, and only TLS 1.2 has cipher suites', () => {
-  const cases: [object, RegExp][] = [
-    [{}, /^none$/],
-    [{ minVersion: 'TLS1.3' }, /^none$/],
-    [{ maxVersion: 'TLS1.2', cipherSuites: ['a'] }, /^none$/],
-    [{ minVersion: 'TLS1.1' }, /^unexpected TLS version "TLS1.1"/],
-    [{ maxVersion: 'TLS1.4' }, /^unexpected TLS version "TLS1.4"/],
-    [{ minVersion: 'TLS1.3', maxVersion: 'TLS1.2' }, /^min version \(TLS1.3\) is greater/],
-    [{ minVersion: 'TLS1.3', cipherSuites: ['a'] }, /^cipher suites cannot be configured/],
+  const cases: [name: string, object, RegExp][] = [
+    ['the defaults', {}, /^none$/],
+    ['only TLS 1.3', { minVersion: 'TLS1.3' }, /^none$/],
+    ['cipher suites with TLS 1.2', { maxVersion: 'TLS1.2', cipherSuites: ['a'] }, /^none$/],
+    ['an unknown minimum', { minVersion: 'TLS1.1' }, /^unexpected TLS version "TLS1.1"/],
+    ['an unknown maximum', { maxVersion: 'TLS1.4' }, /^unexpected TLS version "TLS1.4"/],
+    [
+      'a minimum above the maximum',
+      { minVersion: 'TLS1.3', maxVersion: 'TLS1.2' },
+      /^min version \(TLS1.3\) is greater/,
+    ],
+    [
+      'cipher suites with only TLS 1.3',
+      { minVersion: 'TLS1.3', cipherSuites: ['a'] },
+      /^cipher suites cannot be configured/,
+    ],
   ];
-  for (const [settings, expected] of cases)
-    assert.match(problemWithVersions(tlsSettings(settings)) ?? 'none', expected);
+  for (const [name, settings, expected] of cases)
+    assert.match(problemWithVersions(tlsSettings(settings)) ?? 'none', expected, name);
 });
 
 test('a server has the configured versions and cipher suites, and demands certificates only with a CA', async (t) => {

@@ -90,13 +90,13 @@ test('a member at an address that its list lacks continues only if its id is fre
 });
 
 test('a clone with unchanged flags stops, and a member that cannot reach its own address continues', async () => {
-  for (const [processes, expected] of [
-    [{ [listed]: twin(10) }, 'stops'],
-    [{ [listed]: twin(9) }, 'waits'],
-    [{ [listed]: 'this-process' }, 'continues'],
-    [{ [other]: { isConnected: true } }, 'continues'],
+  for (const [name, processes, expected] of [
+    ['a twin with the same log', { [listed]: twin(10) }, 'stops'],
+    ['a twin with a shorter log', { [listed]: twin(9) }, 'waits'],
+    ['this process at the listed address', { [listed]: 'this-process' }, 'continues'],
+    ['no response at the listed address', { [other]: { isConnected: true } }, 'continues'],
   ] as const)
-    assert.equal(await (await start(listed, processes, 'http://0.0.0.0:1')).outcome(), expected);
+    assert.equal(await (await start(listed, processes, 'http://0.0.0.0:1')).outcome(), expected, name);
 });
 
 test('a copy prints both logs, and is to be kept if the other log may lack its entries', async () => {
@@ -185,13 +185,13 @@ test('a refusal for URLs that the member has checked starts no further check', a
 
 test('only a process of the same instance is a twin, and a later term outweighs a longer log', async () => {
   const foreign = { origin: 'forced', id: 'b'.repeat(16) } as const;
-  for (const [process, expected] of [
-    [{ memberId: 1n, instance: foreign }, 'continues'],
-    [{ memberId: 1n }, 'stops'],
-    [{ memberId: 1n, last: { index: 5, term: 4 } }, 'stops'],
-    [{ memberId: 1n, last: { index: 20, term: 2 } }, 'waits'],
+  for (const [name, process, expected] of [
+    ['a process of another instance', { memberId: 1n, instance: foreign }, 'continues'],
+    ['a process of the same instance', { memberId: 1n }, 'stops'],
+    ['a shorter log with a later term', { memberId: 1n, last: { index: 5, term: 4 } }, 'stops'],
+    ['a longer log with an earlier term', { memberId: 1n, last: { index: 20, term: 2 } }, 'waits'],
   ] as const)
-    assert.equal(await (await start('http://new:1', { [other]: {}, [listed]: process })).outcome(), expected);
+    assert.equal(await (await start('http://new:1', { [other]: {}, [listed]: process })).outcome(), expected, name);
 });
 
 test('after a swap of addresses, etcd at the listed URL is no twin', async () => {

@@ -17,18 +17,18 @@ const join = { clusterId: 9n, peerUrls: [] };
 test('a directory is created, opened or refused by its state, and a forced start needs data unless it is alone', () => {
   const error = new CodedError('member/no-database', 'refused');
   const damaged = { kind: 'damaged', damage: { kind: 'unusable', text: '' } } as const;
-  const cases: [DirectoryState, plain: string, forcedAlone: string, forced?: string][] = [
-    [{ kind: 'empty' }, 'create empty', 'create empty', 'config/start'],
-    [{ kind: 'empty', join }, 'create empty join', 'config/start'],
-    [{ kind: 'incomplete', program: 'restore', error }, error.code, error.code],
-    [{ ...damaged, hasLog: true, error }, error.code, 'open forced'],
-    [{ ...damaged, hasLog: false, error }, error.code, error.code],
-    [{ ...damaged, hasLog: true }, 'open damaged', 'open forced'],
-    [{ ...damaged, hasLog: false }, 'create empty', 'create empty'],
-    [{ kind: 'restored' }, 'open restored', 'open forced'],
-    [{ kind: 'complete', join }, 'open complete join', 'open forced'],
+  const cases: [name: string, DirectoryState, plain: string, forcedAlone: string, forced?: string][] = [
+    ['an empty directory', { kind: 'empty' }, 'create empty', 'create empty', 'config/start'],
+    ['an empty directory with a join', { kind: 'empty', join }, 'create empty join', 'config/start'],
+    ['an incomplete restore', { kind: 'incomplete', program: 'restore', error }, error.code, error.code],
+    ['a log and damage with an error', { ...damaged, hasLog: true, error }, error.code, 'open forced'],
+    ['no log and damage with an error', { ...damaged, hasLog: false, error }, error.code, error.code],
+    ['a log and damage without an error', { ...damaged, hasLog: true }, 'open damaged', 'open forced'],
+    ['no log and damage without an error', { ...damaged, hasLog: false }, 'create empty', 'create empty'],
+    ['a restored directory', { kind: 'restored' }, 'open restored', 'open forced'],
+    ['a complete directory with a join', { kind: 'complete', join }, 'open complete join', 'open forced'],
   ];
-  for (const [state, ...expected] of cases) {
+  for (const [name, state, ...expected] of cases) {
     const outcomes = [plain, forcedAlone, forced].map((config) => {
       try {
         const opening = decideOpening(state, config ?? assert.fail());
@@ -37,21 +37,22 @@ test('a directory is created, opened or refused by its state, and a forced start
         return (failure as CodedError).code;
       }
     });
-    assert.deepEqual(outcomes, [expected[0], expected[1], expected[2] ?? expected[1]]);
+    assert.deepEqual(outcomes, [expected[0], expected[1], expected[2] ?? expected[1]], name);
   }
 });
 
 test('a forced start beside other members needs a snapshot or an entry of a leader', () => {
-  for (const [snapshotIndex, lastTerm, config, isAccepted] of [
-    [0, 1, forced, false],
-    [0, 2, forced, true],
-    [3, 1, forced, true],
-    [0, 1, forcedAlone, true],
-    [0, 1, plain, true],
+  for (const [name, snapshotIndex, lastTerm, config, isAccepted] of [
+    ['only the bootstrap entries', 0, 1, forced, false],
+    ['an entry of a leader', 0, 2, forced, true],
+    ['a snapshot', 3, 1, forced, true],
+    ['no other members', 0, 1, forcedAlone, true],
+    ['a start that is not forced', 0, 1, plain, true],
   ] as const)
     assert.equal(
       attempt(() => [checkForceHasEntries(snapshotIndex, lastTerm, config ?? assert.fail())]) !== undefined,
       isAccepted,
+      name,
     );
 });
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { type Instance, layoutOf, readInstanceRecord, writeInstanceRecord } from '@quorate/storage';
 import { ClusterInstance } from '../instance/cluster-instance.ts';
+import type { FirstStart } from './first-start-contract.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { openInstance, recordFirstStart, recordForcedStart } from './open-instance.ts';
 
@@ -11,7 +13,7 @@ test('a restored member keeps an id that it has adopted, but not one that is lef
   await disk.makeDirectory(layout.member);
   const deps = { disk, random: new SeededRandom(1), logger: silentLogger, metrics: noMetrics, onFatal: assert.ifError };
   const files = { raftStorage: { lastIndex: () => 3 }, backend: { consistentTerm: 1 }, directory: { layout } };
-  const storage = { ...files, found: 'restored', clusterId: 7n, memberId: 1n } as unknown as MemberStorage;
+  const storage = double<MemberStorage>({ ...files, found: 'restored', clusterId: 7n, memberId: 1n });
   const start = async (revision: number) =>
     new ClusterInstance({ ...deps, isMember: () => true }, await openInstance(deps, storage, revision));
   const id = 'a'.repeat(16);
@@ -44,19 +46,19 @@ async function directoryWith(instance: Instance, owner = ids) {
       backend: { consistentTerm },
       directory: { layout: layoutOf('/data', walDir) },
     };
-    return openInstance(deps, { ...files, ...ids, found: 'complete' } as unknown as MemberStorage, 1);
+    return openInstance(deps, double<MemberStorage>({ ...files, ...ids, found: 'complete' }), 1);
   };
   return { deps, layout, open };
 }
 
 test('only a member that sees the log from its beginning trusts the first candidate in it', async () => {
-  for (const [origin, consistentTerm, watchedIndex] of [
-    ['founded', 1, 0],
-    ['founded', 2, 3],
-    ['unknown', 1, 3],
-    ['joined', 1, Number.POSITIVE_INFINITY],
+  for (const [name, origin, consistentTerm, watchedIndex] of [
+    ['a founder in the first term', 'founded', 1, 0],
+    ['a founder in a later term', 'founded', 2, 3],
+    ['an unknown origin', 'unknown', 1, 3],
+    ['a member that has joined', 'joined', 1, Number.POSITIVE_INFINITY],
   ] as const)
-    assert.equal((await (await directoryWith({ origin })).open(consistentTerm)).watchedIndex, watchedIndex);
+    assert.equal((await (await directoryWith({ origin })).open(consistentTerm)).watchedIndex, watchedIndex, name);
 });
 
 test('the record of another member or cluster does not count', async () => {
@@ -91,13 +93,13 @@ test('each forced start gets a new id, and remembers the last 16 former ids', as
 
 test('a first start records whether it founds or joins, unless it knows the instance', async () => {
   const known = { origin: 'forced', id: 'a'.repeat(16) } as const;
-  for (const [first, expected] of [
-    [{ bootstrap: {} as never }, { origin: 'founded' }],
-    [{ bootstrap: undefined }, { origin: 'joined' }],
-    [{ bootstrap: undefined, instance: known }, known],
+  for (const [name, first, expected] of [
+    ['a founder', { bootstrap: double<FirstStart['bootstrap']>({}) }, { origin: 'founded' }],
+    ['a member that joins', { bootstrap: undefined }, { origin: 'joined' }],
+    ['a known instance', { bootstrap: undefined, instance: known }, known],
   ] as const) {
     const { deps, layout } = await directoryWith({ origin: 'unknown' });
     await recordFirstStart(deps.disk, layout, { ...ids, firstPeers: [], ...first });
-    assert.deepEqual((await readInstanceRecord(deps.disk, layout))?.instance, expected);
+    assert.deepEqual((await readInstanceRecord(deps.disk, layout))?.instance, expected, name);
   }
 });

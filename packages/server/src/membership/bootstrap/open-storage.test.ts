@@ -160,16 +160,16 @@ test('a removed member does not start, and its error has the URLs of the cluster
 });
 
 test('a database must lie between the snapshot and the end of the log, and a failed start keeps no lock', async () => {
-  for (const [appliedIndex, fits] of [
-    [2, false],
-    [3, true],
-    [4, true],
-    [5, false],
+  for (const [name, appliedIndex, fits] of [
+    ['before the snapshot', 2, false],
+    ['at the snapshot', 3, true],
+    ['at the end of the log', 4, true],
+    ['after the end of the log', 5, false],
   ] as const) {
     const directory = await Directory.used(appliedIndex, requestAt(3), 3);
     for (let attempt = 0; attempt < 2; attempt++) {
-      if (fits) assert.equal((await directory.open()).snapshot.index, 3);
-      else await assert.rejects(directory.open(), { code: 'member/database-mismatch' });
+      if (fits) assert.equal((await directory.open()).snapshot.index, 3, name);
+      else await assert.rejects(directory.open(), { code: 'member/database-mismatch' }, name);
     }
   }
 });
@@ -193,16 +193,16 @@ test('a missing or empty database is rebuilt only from a log that has all entrie
 
 test('a received database is installed only in place of one that is older than its snapshot', async () => {
   const received = await (await Directory.used(3)).disk.readFile(layout.database);
-  for (const [appliedIndex, expected] of [
-    [undefined, 3],
-    [2, 3],
-    [4, 4],
+  for (const [name, appliedIndex, expected] of [
+    ['no database', undefined, 3],
+    ['an older database', 2, 3],
+    ['a newer database', 4, 4],
   ] as const) {
     const directory = await Directory.used(appliedIndex, requestAt(3), 3);
     if (appliedIndex === undefined) await directory.disk.remove(layout.database);
     await writeFileDurably(directory.disk, `${layout.snap}/0000000000000003.snap.db`, received);
-    assert.equal((await directory.open()).backend.consistentIndex, expected);
-    assert.equal((await directory.open()).backend.consistentIndex, expected);
+    assert.equal((await directory.open()).backend.consistentIndex, expected, name);
+    assert.equal((await directory.open()).backend.consistentIndex, expected, name);
   }
 });
 

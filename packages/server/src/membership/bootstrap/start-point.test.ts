@@ -38,15 +38,29 @@ function databaseOf(release: '3.5' | '3.6') {
 
 test('a restart reads the log from the newest snapshot that has what the database lacks', () => {
   // A file has the voter 5, and a record has the voter 6 unless etcd 3.4 has written it.
-  for (const [release, recordIndex, hasVoters, fileIndex, expected] of [
-    ['3.5', 0, false, undefined, 'from 0 with voters  and members '],
-    ['3.5', 10, true, 10, 'from 10 with voters 5 and members 5'],
-    ['3.5', 10, true, 9, 'from 10 with voters 6 and members undefined, warning'],
-    ['3.5', 10, false, 9, 'from 9 with voters 5 and members undefined, warning'],
-    ['3.5', 10, false, undefined, 'from 0 with voters  and members undefined, warning'],
-    ['3.6', 0, false, undefined, 'from 0 with voters  and members undefined'],
-    ['3.6', 10, true, 10, 'from 10 with voters 5 and members undefined'],
-    ['3.6', 10, true, undefined, 'from 10 with voters 6 and members undefined'],
+  for (const [name, release, recordIndex, hasVoters, fileIndex, expected] of [
+    ['no snapshot', '3.5', 0, false, undefined, 'from 0 with voters  and members '],
+    ['a file as new as the record', '3.5', 10, true, 10, 'from 10 with voters 5 and members 5'],
+    ['an older file', '3.5', 10, true, 9, 'from 10 with voters 6 and members undefined, warning'],
+    [
+      'an older file and a record without voters',
+      '3.5',
+      10,
+      false,
+      9,
+      'from 9 with voters 5 and members undefined, warning',
+    ],
+    [
+      'no file and a record without voters',
+      '3.5',
+      10,
+      false,
+      undefined,
+      'from 0 with voters  and members undefined, warning',
+    ],
+    ['no snapshot', '3.6', 0, false, undefined, 'from 0 with voters  and members undefined'],
+    ['a file as new as the record', '3.6', 10, true, 10, 'from 10 with voters 5 and members undefined'],
+    ['a record without a file', '3.6', 10, true, undefined, 'from 10 with voters 6 and members undefined'],
   ] as const) {
     const { backend, logger, warnings } = databaseOf(release);
     const record = { index: recordIndex, term: 2, ...(hasVoters && { confState: votersOf(6n) }) };
@@ -56,7 +70,7 @@ test('a restart reads the log from the newest snapshot that has what the databas
     };
     const { index, confState, membership } = chooseStart(double({ record, file }), backend, logger);
     const text = `from ${index} with voters ${confState.voters} and members ${membership?.members.map(({ id }) => id)}`;
-    assert.equal(warnings.length > 0 ? `${text}, warning` : text, expected);
+    assert.equal(warnings.length > 0 ? `${text}, warning` : text, expected, `${release}: ${name}`);
   }
 });
 
@@ -79,14 +93,14 @@ test('the members come from the snapshot and the applied entries only if the dat
 });
 
 test('a received snapshot gives the members only to a database that lacks them', () => {
-  for (const [release, data, expected] of [
-    ['3.5', encodeV2Store(stored), [5n]],
-    ['3.5', new Uint8Array(0), [1n, 2n]],
-    ['3.6', encodeV2Store(stored), [1n, 2n]],
+  for (const [name, release, data, expected] of [
+    ['a database of 3.5', '3.5', encodeV2Store(stored), [5n]],
+    ['a snapshot without a v2 store', '3.5', new Uint8Array(0), [1n, 2n]],
+    ['a database of 3.6', '3.6', encodeV2Store(stored), [1n, 2n]],
   ] as const) {
     const { cluster, backend, ids } = databaseOf(release);
     restoreReceivedMembership(cluster, backend, data);
-    assert.deepEqual(ids(), expected);
+    assert.deepEqual(ids(), expected, name);
   }
 });
 

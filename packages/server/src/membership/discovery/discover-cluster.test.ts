@@ -23,13 +23,13 @@ test('members from SRV records must have certificates for the domain, unless a C
       },
     );
   };
-  for (const [scheme, trustedCaFile, serverName] of [
-    ['https', '', 'a.test'],
-    ['https', 'ca.pem', ''],
-    ['http', '', ''],
+  for (const [name, scheme, trustedCaFile, serverName] of [
+    ['HTTPS without a CA file', 'https', '', 'a.test'],
+    ['HTTPS with a CA file', 'https', 'ca.pem', ''],
+    ['plain HTTP', 'http', '', ''],
   ] as const) {
     const { initialCluster, peerTls } = await discover(scheme, trustedCaFile);
-    assert.deepEqual([[...initialCluster.keys()].sort(), peerTls.serverName], [['0', 'me'], serverName]);
+    assert.deepEqual([[...initialCluster.keys()].sort(), peerTls.serverName], [['0', 'me'], serverName], name);
   }
   await assert.rejects(discover('http', '', '10.0.0.3'), {
     code: 'config/start',

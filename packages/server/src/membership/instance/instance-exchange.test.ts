@@ -132,17 +132,17 @@ test('a member adopts no id against which any member has evidence, and none of t
 
 test('a founder ignores only an unlisted member without a majority that knows an earlier directory', async () => {
   const behind = { instance: a, hasCaughtUp: false, standing: 'confirmed' } as const;
-  for (const [own, id, report, isAdopted] of [
-    [founded, 6, behind, false],
-    [founded, 2, behind, true],
-    [joined, 6, behind, true],
-    [founded, 6, { ...behind, hasCaughtUp: true }, true],
-    [founded, 6, { ...behind, standing: 'served' }, true],
+  for (const [name, own, id, report, isAdopted] of [
+    ['a founder asks an unlisted member', founded, 6, behind, false],
+    ['a founder asks a listed member', founded, 2, behind, true],
+    ['a member that has joined asks', joined, 6, behind, true],
+    ['the other member has caught up', founded, 6, { ...behind, hasCaughtUp: true }, true],
+    ['the other member knows no earlier directory', founded, 6, { ...behind, standing: 'served' }, true],
   ] as const) {
     const { instance, monitor, firstRound } = await setUp(own, { [id]: report });
     monitor.refused([urlOf(6n)]);
     await firstRound();
-    assert.deepEqual(instance.current, isAdopted ? a : own);
+    assert.deepEqual(instance.current, isAdopted ? a : own, name);
   }
 });
 
@@ -210,36 +210,40 @@ test('at most 32 refused senders are asked soon and once, and a known history do
 });
 
 test('a member has forked if a member of its instance lacks its committed entries', async () => {
-  for (const [report, hasForked] of [
-    [{ instance: a, appliedIndex: 9 }, true],
-    [{ instance: a }, false],
-    [{ instance: b, appliedIndex: 9 }, false],
+  for (const [name, report, hasForked] of [
+    ['the same instance with fewer entries', { instance: a, appliedIndex: 9 }, true],
+    ['the same instance with all entries', { instance: a }, false],
+    ['another instance with fewer entries', { instance: b, appliedIndex: 9 }, false],
   ] as const) {
     const { monitor, after } = await setUp(a, { 2: report, 3: { instance: a } });
-    assert.deepEqual([await monitor.hasForked([2n, 3n].map(urlOf)), await after(0)], [hasForked, '2! 3!']);
+    assert.deepEqual([await monitor.hasForked([2n, 3n].map(urlOf)), await after(0)], [hasForked, '2! 3!'], name);
   }
 });
 
 test('a member admits its own instance and its removed members, and delays one that may adopt an id', async () => {
   const former = { origin: 'founded', id: 'f'.repeat(16) } as const;
   const restored = { origin: 'restored', revision: 3 } as const;
-  for (const [own, other, id, expected] of [
-    [a, a, 2n, 'admitted'],
-    [a, b, 2n, 'refused'],
-    [a, joined, 2n, 'later'],
-    [joined, a, 2n, 'later'],
-    [founded, restored, 2n, 'refused'],
-    [a, former, 2n, 'refused'],
-    [a, former, undefined, 'refused'],
-    [a, former, 4n, 'admitted'],
-    [a, b, 4n, 'refused'],
-    [a, unknown, 4n, 'admitted'],
-    [a, restored, 4n, 'later'],
+  for (const [name, own, other, id, expected] of [
+    ['the same instance', a, a, 2n, 'admitted'],
+    ['another instance', a, b, 2n, 'refused'],
+    ['a sender without an instance id', a, joined, 2n, 'later'],
+    ['a receiver without an instance id', joined, a, 2n, 'later'],
+    ['a restored sender at a founder', founded, restored, 2n, 'refused'],
+    ['a listed member of a former instance', a, former, 2n, 'refused'],
+    ['an unknown sender of a former instance', a, former, undefined, 'refused'],
+    ['a removed member of a former instance', a, former, 4n, 'admitted'],
+    ['a removed member of another instance', a, b, 4n, 'refused'],
+    ['a removed member without an instance id', a, unknown, 4n, 'admitted'],
+    ['a removed member that was restored', a, restored, 4n, 'later'],
   ] as const) {
     const { handler, firstRound } = await setUp(own, {}, { formerIds: [former.id], confirmedIds: [2n, 3n] });
     const sender = id === undefined ? undefined : { id, urls: [urlOf(6n)] };
-    assert.deepEqual([handler.check(instanceText(other), sender), handler.check('?', sender)], [expected, 'refused']);
-    assert.equal(await firstRound(), expected === 'admitted' || sender === undefined ? '' : '6');
+    assert.deepEqual(
+      [handler.check(instanceText(other), sender), handler.check('?', sender)],
+      [expected, 'refused'],
+      name,
+    );
+    assert.equal(await firstRound(), expected === 'admitted' || sender === undefined ? '' : '6', name);
   }
   const { handler, firstRound } = await setUp(joined, { 2: { instance: a, standing: 'removed' } });
   await firstRound();
@@ -293,17 +297,17 @@ test('a report has an id that is being saved, and two members without an id conf
 });
 
 test('a member has caught up only if it has a leader, and its read ends within an election timeout', async () => {
-  for (const [leader, hangs, expected] of [
-    [2n, false, true],
-    [0n, false, false],
-    [2n, true, false],
+  for (const [name, leader, hangs, expected] of [
+    ['a leader and a read that ends', 2n, false, true],
+    ['no leader', 0n, false, false],
+    ['a read that hangs', 2n, true, false],
   ] as const) {
     const { handler, raft, state, clock } = await setUp(a);
     raft.leader = leader;
     if (hangs) state.catchUp = () => new Promise(() => {});
     const report = handler.handle(question(2n, b, true));
     await clock.advanceAsync(1_000);
-    assert.equal(decodeInstanceReport(await report).hasCaughtUp, expected);
+    assert.equal(decodeInstanceReport(await report).hasCaughtUp, expected, name);
   }
 });
 
@@ -312,10 +316,20 @@ test('a request needs its ids and at most 64 samples of three integers, and a re
     decodeInstanceRequest(JSON.stringify({ ...JSON.parse(question(2n, a)), ...fields }));
   const sample = [1, 2, 3];
   assert.equal(decode({ samples: Array(64).fill(sample) }).samples.length, 64);
-  for (const samples of [Array(65).fill(sample), {}, [sample, [1, 2]], [[1, 2, 0.5]], ['abc']])
-    assert.throws(() => decode({ samples }), { code: 'peer/bad-message' });
-  for (const fields of [{ clusterId: 9 }, { memberId: 'x' }, { instance: '?' }])
-    assert.throws(() => decode(fields), { code: 'peer/bad-message' });
+  for (const [name, samples] of [
+    ['65 samples', Array(65).fill(sample)],
+    ['samples that are not a list', {}],
+    ['a sample of two integers', [sample, [1, 2]]],
+    ['a fraction', [[1, 2, 0.5]]],
+    ['a sample that is a text', ['abc']],
+  ] as const)
+    assert.throws(() => decode({ samples }), { code: 'peer/bad-message' }, name);
+  for (const [name, fields] of [
+    ['a cluster id that is a number', { clusterId: 9 }],
+    ['a member id that is not hexadecimal', { memberId: 'x' }],
+    ['an invalid instance', { instance: '?' }],
+  ] as const)
+    assert.throws(() => decode(fields), { code: 'peer/bad-message' }, name);
   const report = { ...usual, memberId: 2n, instance: a, objects: true };
   const decodeReport = (fields: object) => decodeInstanceReport(encodeInstanceMessage({ ...report, ...fields }));
   assert.deepEqual(decodeReport({ last: { index: 1 }, log: 'other' }), report);

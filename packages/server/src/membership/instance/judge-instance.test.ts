@@ -75,6 +75,10 @@ test('the entries of a directory of etcd outweigh what the others remember of it
 });
 
 test('a member that has joined a cluster without an id keeps its data from another history', () => {
-  for (const details of [{ standing: 'confirmed' }, { log: 'different' }, { appliedIndex: 49 }] as const)
-    assert.equal(isOther('joined', `founded/${a}`, details, true), true);
+  for (const [name, details] of [
+    ['this member has shown the instance id before', { standing: 'confirmed' }],
+    ['the logs differ', { log: 'different' }],
+    ['the other member has fewer entries', { appliedIndex: 49 }],
+  ] as const)
+    assert.equal(isOther('joined', `founded/${a}`, details, true), true, name);
 });

@@ -15,28 +15,35 @@ const subject = <Q>(method: Method<Q, unknown>, fields: Init<Q>) => subjectOf(me
 
 test('a line names what a request is about, with names for enums and hexadecimal ids, and never a password', () => {
   const perm = authpb.Permission.create({ permType: 1, key: utf8ToBytes('a'), rangeEnd: Uint8Array.of(0xff) });
-  const table = [
-    [subject(Auth.methods.UserAdd, { name: 'al', password: 'secret', hashedPassword: 'secret' }), { name: 'al' }],
-    [subject(Auth.methods.RoleGrantPermission, { name: 'r' }), { name: 'r' }],
+  const table: [name: string, actual: unknown, expected: unknown][] = [
     [
+      'a user with a password',
+      subject(Auth.methods.UserAdd, { name: 'al', password: 'secret', hashedPassword: 'secret' }),
+      { name: 'al' },
+    ],
+    ['a grant without a permission', subject(Auth.methods.RoleGrantPermission, { name: 'r' }), { name: 'r' }],
+    [
+      'a grant with a binary range end',
       subject(Auth.methods.RoleGrantPermission, { name: 'r', perm }),
       { name: 'r', perm: { permType: 'WRITE', key: 'a', range_end: 'base64:/w==' } },
     ],
     [
+      'a member with two URLs',
       subject(Cluster.methods.MemberAdd, { peerUrls: ['a', 'b'], isLearner: true }),
       { peerURLs: 'a,b', isLearner: true },
     ],
     [
-      subject(Maintenance.methods.Alarm, { action: 1, memberId: 255n, alarm: 9 as never }),
+      'an unknown alarm type',
+      subject(Maintenance.methods.Alarm, { action: 1, memberId: 255n, alarm: 9 }),
       { action: 'ACTIVATE', memberID: 'ff', alarm: 9 },
     ],
-    [subject(Lease.methods.LeaseGrant, { id: 16n, ttl: 5 }), { TTL: 5, ID: '10' }],
-    [subject(KV.methods.Compact, { revision: 3, physical: true }), { revision: 3 }],
-    [subject(Auth.methods.AuthEnable, {}), undefined],
-    [subject(KV.methods.Put, { key: utf8ToBytes('a') }), undefined],
-    [subjectOf(Auth.methods.UserAdd.path, malformed), undefined],
+    ['a lease', subject(Lease.methods.LeaseGrant, { id: 16n, ttl: 5 }), { TTL: 5, ID: '10' }],
+    ['a compaction', subject(KV.methods.Compact, { revision: 3, physical: true }), { revision: 3 }],
+    ['a request without fields', subject(Auth.methods.AuthEnable, {}), undefined],
+    ['a put', subject(KV.methods.Put, { key: utf8ToBytes('a') }), undefined],
+    ['a malformed request', subjectOf(Auth.methods.UserAdd.path, malformed), undefined],
   ];
-  for (const [actual, expected] of table) assert.deepEqual(actual, expected);
+  for (const [name, actual, expected] of table) assert.deepEqual(actual, expected, name);
   assert.ok(String(subject(Auth.methods.RoleAdd, { name: 'r'.repeat(5000) })?.name).length <= 1025);
 });
 

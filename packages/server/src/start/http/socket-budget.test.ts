@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { ScriptedMemory } from '../testing/served-http1.ts';
 import { SocketBudget } from './socket-budget.ts';
 
@@ -12,9 +13,9 @@ function setUp() {
     writableLength: 0,
     isReceiving: true,
     destroyed: false,
-    destroy: (): unknown => Object.assign(socket, { destroyed: true }),
+    destroy: (): object => Object.assign(socket, { destroyed: true }),
   };
-  const budget = new SocketBudget(memory.shared, socket as unknown as Socket, () => socket.isReceiving);
+  const budget = new SocketBudget(memory.shared, double<Socket>(socket), () => socket.isReceiving);
   return { memory, socket, budget, holder: () => [...memory.accounts][0]?.holder ?? assert.fail() };
 }
 

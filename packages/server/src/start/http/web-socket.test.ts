@@ -46,15 +46,19 @@ test('a WebSocket is a POST request whose frames are lines, until the client clo
 });
 
 test('the token of a WebSocket is in a cookie, or follows the subprotocol Bearer', async (t) => {
-  for (const [protocols, cookie, expected] of [
-    [['Bearer', 'offered'], '', 'Bearer offered'],
-    [['Bearer', 'offered'], 'a=b; token=baked; c=d', 'Bearer baked'],
-    [['Bearer'], 'mytoken=x', undefined],
-    [['other', 'Bearer'], '', undefined],
-    [[], 'token=', undefined],
+  for (const [name, protocols, cookie, expected] of [
+    ['a token after Bearer', ['Bearer', 'offered'], '', 'Bearer offered'],
+    ['a cookie beside a subprotocol', ['Bearer', 'offered'], 'a=b; token=baked; c=d', 'Bearer baked'],
+    ['a cookie with a similar name', ['Bearer'], 'mytoken=x', undefined],
+    ['Bearer as the last subprotocol', ['other', 'Bearer'], '', undefined],
+    ['an empty cookie', [], 'token=', undefined],
   ] as const) {
     const { request, client } = await open(t, {}, [...protocols], { cookie });
-    assert.deepEqual([request.headers.get('authorization'), client.protocol], [expected, protocols[0] ? 'Bearer' : '']);
+    assert.deepEqual(
+      [request.headers.get('authorization'), client.protocol],
+      [expected, protocols[0] ? 'Bearer' : ''],
+      name,
+    );
   }
 });
 
@@ -69,17 +73,17 @@ test('each line of a response is one text message, and the connection ends after
 });
 
 test('a complete response is sent line by line, and an empty or aborted one only closes the connection', async (t) => {
-  for (const [body, expected] of [
-    ['one\n\ntwo\n', ['one', 'two']],
-    [Buffer.from('bytes'), ['bytes']],
-    ['', []],
-    [undefined, []],
+  for (const [name, body, expected] of [
+    ['several lines', 'one\n\ntwo\n', ['one', 'two']],
+    ['a buffer without a newline', Buffer.from('bytes'), ['bytes']],
+    ['an empty response', '', []],
+    ['an aborted response', undefined, []],
   ] as const) {
     const { response, messages, closed } = await open(t);
     if (body === undefined) response.abort();
     else response.send(400, [], body);
     await closed;
-    assert.deepEqual(messages, expected);
+    assert.deepEqual(messages, expected, name);
   }
 });
 
