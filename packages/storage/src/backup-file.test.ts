@@ -20,20 +20,20 @@ async function depsWith(content: Uint8Array) {
 }
 
 test('a snapshot needs its right digest, unless the caller skips the check', async () => {
-  const cases: [Buffer, verified: unknown, copied: unknown, databaseBytes: number][] = [
-    [withDigest(database), true, undefined, 1024],
-    [withDigest(Buffer.alloc(0)), true, undefined, 0],
-    [Buffer.concat([database, Buffer.alloc(32)]), 'restore/checksum', 'restore/checksum', 1024],
-    [database, false, 'restore/no-checksum', 1024],
-    [database.subarray(0, 1000), 'restore/truncated', 'restore/no-checksum', 1000],
+  const cases: [name: string, Buffer, verified: unknown, copied: unknown, databaseBytes: number][] = [
+    ['the right digest', withDigest(database), true, undefined, 1024],
+    ['an empty database with its digest', withDigest(Buffer.alloc(0)), true, undefined, 0],
+    ['a wrong digest', Buffer.concat([database, Buffer.alloc(32)]), 'restore/checksum', 'restore/checksum', 1024],
+    ['no digest', database, false, 'restore/no-checksum', 1024],
+    ['a truncated file', database.subarray(0, 1000), 'restore/truncated', 'restore/no-checksum', 1000],
   ];
-  for (const [content, verified, copied, databaseBytes] of cases) {
+  for (const [name, content, verified, copied, databaseBytes] of cases) {
     const deps = await depsWith(content);
-    assert.equal(await verifySnapshotDigest(deps, '/from').catch(codeOf), verified);
-    assert.equal(await copySnapshot(deps, '/from', '/checked', {}).catch(codeOf), copied);
+    assert.equal(await verifySnapshotDigest(deps, '/from').catch(codeOf), verified, name);
+    assert.equal(await copySnapshot(deps, '/from', '/checked', {}).catch(codeOf), copied, name);
     await copySnapshot(deps, '/from', '/to', { skipsHashCheck: true });
-    assert.ok(database.subarray(0, databaseBytes).equals(await deps.disk.readFile('/to')));
-    assert.deepEqual(deps.disk.openPaths, []);
+    assert.ok(database.subarray(0, databaseBytes).equals(await deps.disk.readFile('/to')), name);
+    assert.deepEqual(deps.disk.openPaths, [], name);
   }
 });
 
@@ -52,16 +52,16 @@ test('a copy reports its progress by the megabyte, and fails if the snapshot bec
 
 test('the copy of a file replaces a longer one durably, and lacks the digest only if it is a database', async () => {
   const snapshot = withDigest(database);
-  for (const [content, options, expected] of [
-    [snapshot, undefined, snapshot],
-    [snapshot, { isDatabase: true }, database],
-    [database, { isDatabase: true }, database],
+  for (const [name, content, options, expected] of [
+    ['a snapshot as a plain file', snapshot, undefined, snapshot],
+    ['a snapshot as a database', snapshot, { isDatabase: true }, database],
+    ['a database without a digest', database, { isDatabase: true }, database],
   ] as const) {
     const { disk } = await depsWith(content);
     await disk.put('/to', Buffer.alloc(5000));
     await copyFile(disk, '/from', '/to', options);
-    assert.deepEqual(disk.openPaths, []);
+    assert.deepEqual(disk.openPaths, [], name);
     disk.losePower();
-    assert.ok(expected.equals(await disk.readFile('/to')));
+    assert.ok(expected.equals(await disk.readFile('/to')), name);
   }
 });

@@ -104,8 +104,8 @@ test('a member that keeps its files loses only the marks against them', async ()
 });
 
 test('a rejoin takes its seat before it changes a file, and leaves that seat for the next start', async () => {
-  const [self, peer, unstarted] = [1n, 2n, 3n].map(memberOf);
-  const cluster = running(2, { members: [self, peer, unstarted] as never });
+  const [self, peer, unstarted] = [memberOf(1n), memberOf(2n), memberOf(3n)];
+  const cluster = running(2, { members: [self, peer, unstarted] });
   const usual: Replacement = {
     cluster,
     clientUrls: ['c2'],

@@ -10,10 +10,18 @@ import { copy, damaged, findingsOf, gone, listOf, member, plan, running, urlOf }
 
 test('a member continues alone only if no log that responds is newer, by the rule of elections', () => {
   const beside = (other: Partial<RunningMember>) => plan(copy(), [running(2, other), gone(3)]).text;
-  for (const other of [{ last: { index: 11, term: 2 } }, { last: { index: 9, term: 3 } }, { revision: 6 }])
-    assert.match(beside(other), /^refused: m2 has newer data/);
-  for (const other of [{ last: { index: 10, term: 2 } }, { last: { index: 12, term: 1 } }, { revision: 5 }])
-    assert.match(beside(other), /^plan: continue with the data in \/data.*only m3 has/s);
+  for (const [name, other] of [
+    ['a longer log', { last: { index: 11, term: 2 } }],
+    ['a shorter log with a higher term', { last: { index: 9, term: 3 } }],
+    ['a higher revision', { revision: 6 }],
+  ] as const)
+    assert.match(beside(other), /^refused: m2 has newer data/, name);
+  for (const [name, other] of [
+    ['the same last entry', { last: { index: 10, term: 2 } }],
+    ['a longer log with a lower term', { last: { index: 12, term: 1 } }],
+    ['the same revision', { revision: 5 }],
+  ] as const)
+    assert.match(beside(other), /^plan: continue with the data in \/data.*only m3 has/s, name);
 });
 
 test('a member that tells neither its log nor its revision stops the plan, and etcd is named among the losses', () => {

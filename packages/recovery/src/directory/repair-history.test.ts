@@ -116,7 +116,11 @@ test('after a crash at any step of a repair, the next start keeps exactly the la
 });
 
 test('a move that a released build has begun is finished, and its older copy is deleted', async () => {
-  for (const moved of [[], [layout.snap], [layout.snap, layout.wal]]) {
+  for (const [name, moved] of [
+    ['nothing is moved yet', []],
+    ['the snap directory is moved', [layout.snap]],
+    ['both directories are moved', [layout.snap, layout.wal]],
+  ] as const) {
     const { disk, history, move, inspect } = makeHistory();
     await writeFiles(disk, 'older', 'a');
     for (const path of [layout.snap, layout.wal]) await disk.rename(path, `${path}.aside-1`);
@@ -124,12 +128,12 @@ test('a move that a released build has begun is finished, and its older copy is 
     for (const path of moved) await disk.rename(path, `${path}.aside-2`);
     const text = `{"timesMs":[1,2],"isMoving":true,"copy":{"timeMs":1,"instanceId":"${'a'.repeat(16)}"}}`;
     await writeFileDurably(disk, history.path, utf8ToBytes(text));
-    assert.equal((await inspect()).kind, 'incomplete');
+    assert.equal((await inspect()).kind, 'incomplete', name);
     const copy = await move();
-    assert.deepEqual([(await inspect()).kind, (await history.load()).timesMs], ['empty', [1, 2]]);
-    assert.deepEqual(await copiesIn(disk, layout.member), ['last']);
-    assert.equal(utf8FromBytes(await disk.readFile(`${copy?.wal}/file`)), 'last');
-    assert.equal(await disk.exists(`${layout.wal}.aside-1`), false);
+    assert.deepEqual([(await inspect()).kind, (await history.load()).timesMs], ['empty', [1, 2]], name);
+    assert.deepEqual(await copiesIn(disk, layout.member), ['last'], name);
+    assert.equal(utf8FromBytes(await disk.readFile(`${copy?.wal}/file`)), 'last', name);
+    assert.equal(await disk.exists(`${layout.wal}.aside-1`), false, name);
   }
 });
 

@@ -66,14 +66,14 @@ test('a replay of the membership makes the changes that the cluster has accepted
   );
   assert.deepEqual(replayMembership({ state, confState }, [], 1).state, state);
   cluster.replaceWith(state);
-  for (const [voters, isOfMembers] of [
-    [[1n, 2n, 3n], true],
-    [[1n, 2n, 4n], false],
-    [[1n, 2n], false],
+  for (const [name, voters, isOfMembers] of [
+    ['the ids of the members', [1n, 2n, 3n], true],
+    ['an id of no member', [1n, 2n, 4n], false],
+    ['a missing member', [1n, 2n], false],
   ] as const) {
     const stored = { ...confState, voters: [...voters], learners: [] };
     backend.put(BucketId.meta, latin1ToBytes(MetaKey.confState), encodeConfStateJson(stored));
-    assert.deepEqual(storedConfState(backend, cluster), isOfMembers ? stored : confState);
+    assert.deepEqual(storedConfState(backend, cluster), isOfMembers ? stored : confState, name);
   }
   const joint = createEntry(2, 1, EntryType.ConfChangeV2, new Uint8Array(0));
   assert.throws(() => simpleChangeOf(joint), { code: 'member/conf-change-v2' });

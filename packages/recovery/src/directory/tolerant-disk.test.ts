@@ -34,17 +34,17 @@ test('an unreadable block consists of the filler, and the device is not asked fo
     const { disk, counts } = await failingDisk();
     const tolerant = new TolerantDisk(disk, { filler: 7 });
     const file = await tolerant.open('/d/file');
-    for (const [start, length] of [
-      [4000, 9000],
-      [0, 4096],
-      [4095, 2],
-      [8191, 2],
-      [5000, 1],
-      [20_000, 5],
+    for (const [name, start, length] of [
+      ['across the block', 4000, 9000],
+      ['the block before it', 0, 4096],
+      ['across its start', 4095, 2],
+      ['across its end', 8191, 2],
+      ['inside the block', 5000, 1],
+      ['far after the block', 20_000, 5],
     ] as const) {
       const target = new Uint8Array(length);
       const count = await file[method](target, start);
-      assert.deepEqual(target.subarray(0, count), expected.subarray(start, start + length));
+      assert.deepEqual(target.subarray(0, count), expected.subarray(start, start + length), `${method}: ${name}`);
     }
     assert.deepEqual([await tolerant.readFile('/d/file'), counts.failures], [expected, 2]);
     const hasFailed = (start: number, length: number) => tolerant.hasFailed('/d/file', start, length);

@@ -143,29 +143,46 @@ test('a healing mends the log together with the database', async () => {
 test('a healing that would lose an entry changes nothing, and its trial gives the same reason', async () => {
   const other = await runMember((member) => member.put(names(2, 19).map((name) => `${name}=other`)));
   const otherLog = await other.disk.readFile(firstSegment);
-  const rows: readonly (readonly [DamagedPlace, (deps: Deps) => Promise<unknown>, RegExp])[] = [
-    ['log', (deps) => changeValue(deps, 'k18', firstSegment), /^the log lacks entries after 17/],
-    ['log', (deps) => tearLog(deps, 'k17'), /^the end of the log is lost/],
-    ['database', ({ disk }) => withFiles([[firstSegment, otherLog]], disk), /was not written from this log/],
+  const rows: readonly (readonly [name: string, DamagedPlace, (deps: Deps) => Promise<unknown>, RegExp])[] = [
     [
+      'a damaged entry after the newest checkpoint',
+      'log',
+      (deps) => changeValue(deps, 'k18', firstSegment),
+      /^the log lacks entries after 17/,
+    ],
+    [
+      'a log that ends before the newest checkpoint',
+      'log',
+      (deps) => tearLog(deps, 'k17'),
+      /^the end of the log is lost/,
+    ],
+    [
+      'the log of another history',
+      'database',
+      ({ disk }) => withFiles([[firstSegment, otherLog]], disk),
+      /was not written from this log/,
+    ],
+    [
+      'damage in both checkpoints and in the log',
       'database',
       (deps) => losePages(deps, '<k02>').then(() => changeValue(deps, 'k04', firstSegment)),
       /^the log lacks entries after 0$/,
     ],
     [
+      'a damaged entry after the only intact checkpoint',
       'database',
       (deps) => losePages(deps, '<k17>').then(() => changeValue(deps, 'k10', firstSegment)),
       /^the log lacks entries after 9$/,
     ],
   ];
-  for (const [place, damage, expected] of rows) {
+  for (const [name, place, damage, expected] of rows) {
     const deps = await runMember(putUpTo(9, 17, 19));
     await damage(deps);
     const before = await filesIn(deps.disk);
     const reason = await heal(deps, place).catch((error: Error) => error.message);
-    assert.match(reason ?? '', expected);
+    assert.match(reason ?? '', expected, name);
     const tried = await trial(deps, place);
-    assert.deepEqual(['reason' in tried && tried.reason, await filesIn(deps.disk)], [reason, before]);
+    assert.deepEqual(['reason' in tried && tried.reason, await filesIn(deps.disk)], [reason, before], name);
   }
 });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CodedError } from '@quorate/base';
 import { double } from '@quorate/base/testing';
 import type { FoundCommit } from '@quorate/bbolt';
 import type { LogOutline } from '@quorate/storage';
@@ -92,7 +93,11 @@ const rows: readonly (readonly [string, Change, RegExp])[] = [
     { place: 'log', commits: [intact], snapshotIndex: 95 },
     /^checkpoint 90/,
   ],
-  ['mends the log together with the database', { end: { errors: [new Error() as never] } }, /^checkpoint 70, new log/],
+  [
+    'mends the log together with the database',
+    { end: { errors: [new CodedError('wal/corrupt', 'damaged')] } },
+    /^checkpoint 70, new log/,
+  ],
   ['accepts a checkpoint that another one proves', { log: samples([90, 90]) }, fromNewest],
   [
     'needs a record for that proof',

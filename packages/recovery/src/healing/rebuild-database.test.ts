@@ -81,14 +81,14 @@ test('a checkpoint from the leader is a base only if the log has a snapshot with
 });
 
 test('a checkpoint is no base if etcd 3.4 has written it', async () => {
-  for (const [version, isEtcd, expected] of [
-    ['3.4.0', true, 'etcd 3.4 has written the checkpoint'],
-    ['3.5.0', true, '3 to 4'],
-    ['3.4.0', false, '3 to 4'],
+  for (const [name, version, isEtcd, expected] of [
+    ['etcd 3.4', '3.4.0', true, 'etcd 3.4 has written the checkpoint'],
+    ['etcd 3.5', '3.5.0', true, '3 to 4'],
+    ['Quorate at the cluster version 3.4', '3.4.0', false, '3 to 4'],
   ] as const) {
     const script = (member: MemberFiles) => setVersion(member, version).then(() => putUpTo(3, 4)(member));
     const deps = await runMember(script, { isEtcd });
-    assert.equal(await rebuilt(isEtcd ? await adopt(deps) : deps, 'checkpoint'), expected);
+    assert.equal(await rebuilt(isEtcd ? await adopt(deps) : deps, 'checkpoint'), expected, name);
   }
 });
 

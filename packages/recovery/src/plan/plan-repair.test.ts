@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import { type Permissions, planRepair, type RepairFindings, type SalvageTrial } from './plan-repair.ts';
 
 /** By default a single member with `--continue-after-damage` has found a damaged database. */
@@ -33,14 +34,14 @@ function salvaged({
     databaseBytes: 4,
     ...more,
   };
-  return { ...failed, salvage: { result, record: { confirmedIds: metIds }, otherRevision: 0 } as never };
+  return { ...failed, salvage: double<SalvageTrial>({ result, record: { confirmedIds: metIds }, otherRevision: 0 }) };
 }
 
 test('a salvage continues above the revisions of other files and members', () => {
   const { salvage, healing } = salvaged({});
   const found = { damage: { kind: 'unusable' }, databaseBytes: 9, hasLog: true, hasOtherMembers: false } as const;
   const bumpFor = (otherRevision: number) => {
-    const findings = { ...found, healing, salvage: { ...(salvage as SalvageTrial), otherRevision } };
+    const findings = { ...found, healing, salvage: { ...salvage, otherRevision } };
     const plan = planRepair(findings, { replaces: false, losses: 'named' });
     return plan.kind === 'salvage' && plan.work.kind === 'restore' && plan.work.isSalvage && plan.work.revisionBump;
   };

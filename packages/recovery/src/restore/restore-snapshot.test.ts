@@ -102,10 +102,16 @@ test('a restore of newer data names the way back', async () => {
 test('a restore that is refused or fails leaves the disk as it was', async () => {
   const files = await snapshotFile();
   const separate = { layout: layoutOf('/data', '/log') };
-  const rows: readonly (readonly [string[], (deps: Deps) => Parameters<typeof restore>[1], RegExp])[] = [
-    [['/data/file', '/data/restore.tmp/file'], () => ({ onStart: () => assert.fail() }), /data-dir "\/data" not empty/],
-    [['/log/file'], () => separate, /wal-dir "\/log" exists/],
+  const rows: readonly (readonly [name: string, string[], (deps: Deps) => Parameters<typeof restore>[1], RegExp])[] = [
     [
+      'a data directory with files',
+      ['/data/file', '/data/restore.tmp/file'],
+      () => ({ onStart: () => assert.fail() }),
+      /data-dir "\/data" not empty/,
+    ],
+    ['a log directory with files', ['/log/file'], () => separate, /wal-dir "\/log" exists/],
+    [
+      'a failed rename beside lost+found',
       ['/data/lost+found/file', '/log/lost+found/file'],
       ({ disk }) => {
         disk.onOperation = (operation, path) => (operation === 'rename' && /member$/.test(path) ? 'fail' : undefined);
@@ -113,10 +119,26 @@ test('a restore that is refused or fails leaves the disk as it was', async () =>
       },
       /injected failure/,
     ],
-    [[], () => ({ bumpRevision: revisionLimit - 5 }), /revision 5 with the bump is too high/],
-    [[], ({ disk }) => ({ createDatabase: async (path) => void (await withFiles([path], disk)) }), /failed to open/],
-    [[], (deps) => ({ createDatabase: async (path) => (await Database.open(deps, path)).close() }), /no bucket "key"/],
     [
+      'a bump that is too high',
+      [],
+      () => ({ bumpRevision: revisionLimit - 5 }),
+      /revision 5 with the bump is too high/,
+    ],
+    [
+      'a new file that is no database',
+      [],
+      ({ disk }) => ({ createDatabase: async (path) => void (await withFiles([path], disk)) }),
+      /failed to open/,
+    ],
+    [
+      'a new database without buckets',
+      [],
+      (deps) => ({ createDatabase: async (path) => (await Database.open(deps, path)).close() }),
+      /no bucket "key"/,
+    ],
+    [
+      'a failed rename into new directories',
       [],
       ({ disk }) => {
         disk.onOperation = (operation, path) => (operation === 'rename' && /member$/.test(path) ? 'fail' : undefined);
@@ -125,11 +147,11 @@ test('a restore that is refused or fails leaves the disk as it was', async () =>
       /injected failure/,
     ],
   ];
-  for (const [existing, arrange, message] of rows) {
+  for (const [name, existing, arrange, message] of rows) {
     const deps = newDeps(await withFiles([...files, ...existing]));
     const before = [await pathsIn(deps.disk), await deps.disk.list('/')];
-    await assert.rejects(restore(deps, arrange(deps)), message);
-    assert.deepEqual([await pathsIn(deps.disk), await deps.disk.list('/')], before);
+    await assert.rejects(restore(deps, arrange(deps)), message, name);
+    assert.deepEqual([await pathsIn(deps.disk), await deps.disk.list('/')], before, name);
   }
   const deps = newDeps(await withFiles(files));
   await deps.disk.makeDirectory('/data');

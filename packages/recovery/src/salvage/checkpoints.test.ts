@@ -179,17 +179,31 @@ test('a salvage falls back to the database alone if each replay of the log fails
 });
 
 test('a salvage uses the leaves of a commit that has lost its meta page or its root, or has a stale tree', async () => {
-  const damages: readonly (readonly [typeof compacted, (pages: Pages) => void, number, string[], string])[] = [
+  const damages: readonly (readonly [
+    name: string,
+    typeof compacted,
+    (pages: Pages) => void,
+    number,
+    string[],
+    string,
+  ])[] = [
     // The leaves after a commit do not show whether their last revision has further records.
-    [twoCommits, (p) => p.lose(p.newestMeta), 20, [], 'lost'],
-    [twoCommits, (p) => p.lose(0, 1, p.newestRoot), 21, ['21-null'], 'lost'],
-    [compacted, (p) => p.copy(p.leavesOf('k02'), p.branches), 21, ['2-15', '21-null'], 'complete'],
+    ['a lost meta page', twoCommits, (p) => p.lose(p.newestMeta), 20, [], 'lost'],
+    [
+      'the loss of both meta pages and the root',
+      twoCommits,
+      (p) => p.lose(0, 1, p.newestRoot),
+      21,
+      ['21-null'],
+      'lost',
+    ],
+    ['a stale tree', compacted, (p) => p.copy(p.leavesOf('k02'), p.branches), 21, ['2-15', '21-null'], 'complete'],
   ];
-  for (const [script, damage, last, ...expected] of damages) {
+  for (const [name, script, damage, last, ...expected] of damages) {
     const deps = await runMember(script, { isEtcd: true });
     damage(await pagesOf(deps));
     const { keys, lost, summary } = await salvageFiles(deps);
-    assert.deepEqual([keys, summary.revision, lost, summary.end], [names(2, last), last, ...expected]);
+    assert.deepEqual([keys, summary.revision, lost, summary.end], [names(2, last), last, ...expected], name);
   }
 });
 

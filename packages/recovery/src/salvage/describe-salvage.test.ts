@@ -2,21 +2,25 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { authpb, leasepb } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { double, type PartOf } from '@quorate/base/testing';
 import { AuthStore, encodeMember, leaseKey } from '@quorate/state-machine';
 import { BucketId, createMemoryBackend, encodeRevisionKey, MetaKey, type PlainBucketId } from '@quorate/storage';
 import { memberOf, newDeps } from '../testing/member-files.ts';
-import { describeSalvage } from './describe-salvage.ts';
+import { describeSalvage, type SalvageFacts } from './describe-salvage.ts';
 import { pairsOf } from './plain-buckets.ts';
 import { secureAuth } from './secure-auth.ts';
 
+type Facts = PartOf<Omit<SalvageFacts, 'state'> & Pick<SalvageFacts['state'], 'doubts'>>;
+
 test('each loss of a salvage has one sentence, and a salvage without losses has none', () => {
-  const sentencesOf = ({ counts = {}, doubts = {}, auth = {}, ...more }: Record<string, unknown>) => {
+  const sentencesOf = ({ counts = {}, doubts = {}, auth = {}, ...more }: Facts) => {
     const none = { missing: 0, outdated: 0, unchecked: 0, unconfirmed: 0, 'lost-write': 0, newLeases: 0 };
-    const state = { doubts: { lost: [], damagedBuckets: new Set(), skippedRequests: 0, ...(doubts as object) } };
-    const facts = { state, counts: { ...none, ...(counts as object) }, auth, end: 'complete', revision: 7, ...more };
-    return describeSalvage(facts as never);
+    const state = { doubts: { lost: [], damagedBuckets: new Set<PlainBucketId>(), skippedRequests: 0, ...doubts } };
+    return describeSalvage(
+      double({ state, counts: { ...none, ...counts }, auth, end: 'complete', revision: 7, ...more }),
+    );
   };
-  const buckets = (id: BucketId) => ({ doubts: { damagedBuckets: new Set([id]) } });
+  const buckets = (id: PlainBucketId) => ({ doubts: { damagedBuckets: new Set([id]) } });
   const lost = [
     [1, 1],
     [3, 4],
@@ -25,32 +29,48 @@ test('each loss of a salvage has one sentence, and a salvage without losses has 
     [10, Infinity],
     [20, 20],
   ].map(([first, last]) => ({ first, last }));
-  for (const harmless of [{}, buckets(BucketId.authUsers), { auth: { isEnabled: true } }])
-    assert.deepEqual(sentencesOf(harmless), []);
-  const rows: readonly (readonly [Record<string, unknown>, RegExp])[] = [
-    [{ end: 'uncertain' }, /writes after revision 7 may be lost/],
-    [{ end: 'lost' }, /^Writes after revision 7 are lost/],
-    [{ mayLackBeginning: true }, /from the log alone/],
-    [{ doubts: { lost: lost.slice(0, 5) } }, /: 1, 3 to 4, 6, 8 and an unknown number from 10 on\./],
-    [{ doubts: { lost } }, /from 10 on and 1 more range\./],
-    [{ counts: { missing: 1 } }, /names 1 key that may be missing/],
-    [{ counts: { outdated: 2 } }, /^2 keys may have an old value/],
-    [{ counts: { unchecked: 1 } }, /^1 key may have a damaged value/],
-    [{ counts: { unconfirmed: 1 } }, /^1 key got a value from a creation/],
-    [{ counts: { 'lost-write': 1 } }, /^1 key may lack a write/],
-    [{ counts: { newLeases: 1 } }, /^Keys need 1 lost lease.* within 3600 s/],
-    [{ doubts: { skippedRequests: 1 } }, /skips 1 request/],
-    [{ doubts: { hasInexactKeys: true } }, /other versions and revisions/],
-    [buckets(BucketId.lease), /^Leases may be lost/],
-    [{ ...buckets(BucketId.authRoles), auth: { isEnabled: true } }, /^Users and roles may be missing/],
-    [{ auth: { isSwitchedOn: true } }, /so it is on now/],
-    [{ auth: { password: 'secret' } }, /^The user root gets a new password, which is in the last line of the report.$/],
-    [{ hadCorruptAlarm: true }, /CORRUPT/],
-    [{ lacksChecksums: true }, /^No checksums confirm/],
+  for (const [name, harmless] of [
+    ['no loss', {}],
+    ['damaged users without authentication', buckets(BucketId.authUsers)],
+    ['authentication without damage', { auth: { isEnabled: true } }],
+  ] as const)
+    assert.deepEqual(sentencesOf(harmless), [], name);
+  const rows: readonly (readonly [string, Facts, RegExp])[] = [
+    ['an uncertain end', { end: 'uncertain' }, /writes after revision 7 may be lost/],
+    ['a lost end', { end: 'lost' }, /^Writes after revision 7 are lost/],
+    ['a log that may lack its beginning', { mayLackBeginning: true }, /from the log alone/],
+    [
+      'five lost ranges',
+      { doubts: { lost: lost.slice(0, 5) } },
+      /: 1, 3 to 4, 6, 8 and an unknown number from 10 on\./,
+    ],
+    ['six lost ranges', { doubts: { lost } }, /from 10 on and 1 more range\./],
+    ['a missing key', { counts: { missing: 1 } }, /names 1 key that may be missing/],
+    ['outdated keys', { counts: { outdated: 2 } }, /^2 keys may have an old value/],
+    ['an unchecked key', { counts: { unchecked: 1 } }, /^1 key may have a damaged value/],
+    ['an unconfirmed key', { counts: { unconfirmed: 1 } }, /^1 key got a value from a creation/],
+    ['a key with a lost write', { counts: { 'lost-write': 1 } }, /^1 key may lack a write/],
+    ['a lost lease', { counts: { newLeases: 1 } }, /^Keys need 1 lost lease.* within 3600 s/],
+    ['a skipped request', { doubts: { skippedRequests: 1 } }, /skips 1 request/],
+    ['inexact keys', { doubts: { hasInexactKeys: true } }, /other versions and revisions/],
+    ['a damaged bucket of leases', buckets(BucketId.lease), /^Leases may be lost/],
+    [
+      'a damaged bucket of roles',
+      { ...buckets(BucketId.authRoles), auth: { isEnabled: true } },
+      /^Users and roles may be missing/,
+    ],
+    ['authentication that is switched on', { auth: { isSwitchedOn: true } }, /so it is on now/],
+    [
+      'a new password',
+      { auth: { password: 'secret' } },
+      /^The user root gets a new password, which is in the last line of the report.$/,
+    ],
+    ['a CORRUPT alarm', { hadCorruptAlarm: true }, /CORRUPT/],
+    ['no checksums', { lacksChecksums: true }, /^No checksums confirm/],
   ];
-  for (const [facts, expected] of rows) {
-    assert.equal(sentencesOf(facts).length, 1);
-    assert.match(sentencesOf(facts).join(), expected);
+  for (const [name, facts, expected] of rows) {
+    assert.equal(sentencesOf(facts).length, 1, name);
+    assert.match(sentencesOf(facts).join(), expected, name);
   }
 });
 
@@ -84,7 +104,7 @@ test('only the pairs with which a member can start are salvaged', () => {
   const bytes = (value: string | Uint8Array) => (typeof value === 'string' ? latin1ToBytes(value) : value.slice());
   const accepts = (id: PlainBucketId, key: string | Uint8Array, value: string | Uint8Array, isBucket = false) => {
     const tree = { elements: () => [{ key: bytes(key), value: bytes(value), isBucket }] };
-    return [...pairsOf(tree as never, id)][0] !== undefined;
+    return [...pairsOf(double(tree), id)][0] !== undefined;
   };
   const number = (first: number, second: number) => Uint8Array.of(first, second, 0, 0, 0, 0, 0, 1);
   const lease = (id: bigint) => leasepb.Lease.encode(leasepb.Lease.create({ id })).slice();

@@ -105,12 +105,12 @@ test('another checkpoint closes a hole before the compaction only if both have f
   const beside = (own: Partial<Checkpoint>, other: Partial<Checkpoint>) =>
     textOf({ ...base, ...own }, [source], checkpointOf(source, 7, { ...compacted, ...other }));
   assert.equal(beside({}, {}), '3 6 7, complete 7 seen 7');
-  for (const [own, other] of [
-    [{ finished: 4 }, {}],
-    [{}, { finished: 4 }],
-    [{}, { finished: 4, scheduled: 4 }],
+  for (const [name, own, other] of [
+    ['the base has not finished the compaction', { finished: 4 }, {}],
+    ['the other checkpoint has not finished it', {}, { finished: 4 }],
+    ['the other checkpoint has an older compaction', {}, { finished: 4, scheduled: 4 }],
   ] as const)
-    assert.equal(beside(own, other), '3 6 7, gap 2-5, complete 7 seen 7');
+    assert.equal(beside(own, other), '3 6 7, gap 2-5, complete 7 seen 7', name);
   assert.equal(beside({}, { scheduled: 6 }), '3 6 7, gap 2-5, complete 7 seen 7');
 });
 

@@ -103,23 +103,35 @@ test('a start that may not continue says why, and changes no file', async () => 
   const withMet = () =>
     withShortLog().then((deps) => saveInstance(deps, { origin: 'founded' }, { confirmedIds: [2n] }).then(() => deps));
   const failure = damageIn('log');
-  const rows: readonly (readonly [() => Promise<Deps>, Partial<StartRepairOptions>, CodedError, RegExp])[] = [
-    [withShortLog, { losses: 'none' }, failure, /a salvage may lose writes/],
-    [withShortLog, { hasOtherMembers: true, replaces: true }, failure, /the flags name other members/],
-    [withShortLog, { layout: { ...layout, wal: '/unmounted' } }, failure, /may only be unmounted/],
-    [withShortLog, {}, damageIn('log', failedChange), /no healing helps/],
-    [withSecond, {}, failure, /do not prove that this member is the only one/],
-    [withMet, {}, failure, /do not prove that this member is the only one/],
+  const rows: readonly (readonly [string, () => Promise<Deps>, Partial<StartRepairOptions>, CodedError, RegExp])[] = [
+    ['no permission to lose writes', withShortLog, { losses: 'none' }, failure, /a salvage may lose writes/],
+    [
+      'other members in the flags',
+      withShortLog,
+      { hasOtherMembers: true, replaces: true },
+      failure,
+      /the flags name other members/,
+    ],
+    [
+      'a missing log directory',
+      withShortLog,
+      { layout: { ...layout, wal: '/unmounted' } },
+      failure,
+      /may only be unmounted/,
+    ],
+    ['a failed write', withShortLog, {}, damageIn('log', failedChange), /no healing helps/],
+    ['a second member in the log', withSecond, {}, failure, /do not prove that this member is the only one/],
+    ['another member in the instance record', withMet, {}, failure, /do not prove that this member is the only one/],
   ];
-  for (const [arrange, options, error, reason] of rows) {
+  for (const [name, arrange, options, error, reason] of rows) {
     const deps = await arrange();
     const copies = [1, 2, 3].map((timeMs) => `${layout.member}/salvage-${timeMs}.automatic`);
     if (options.losses === 'none') await withFiles(copies, deps.disk);
     const before = await filesIn(deps.disk);
-    assert.deepEqual(await repairOf(deps, options).repair(error), { kind: 'failed', error });
-    assert.match(deps.lines.at(-1) ?? '', RegExp(`^cannot continue after the damage.*${reason.source}`));
+    assert.deepEqual(await repairOf(deps, options).repair(error), { kind: 'failed', error }, name);
+    assert.match(deps.lines.at(-1) ?? '', RegExp(`^cannot continue after the damage.*${reason.source}`), name);
     const after = [...(await filesIn(deps.disk))].filter(([path]) => !path.includes('.lock'));
-    assert.deepEqual(new Map(after), before);
+    assert.deepEqual(new Map(after), before, name);
   }
 });
 
@@ -162,7 +174,9 @@ test('the next start finishes an interrupted salvage, but not the recovery of an
   cutPower(deps.disk);
   const operators = newDeps(await withFiles(await filesIn(deps.disk)));
   const journal = new RecoveryFile(operators.disk, layout);
-  await journal.save({ ...(await journal.load()), keep: '/old' } as never);
+  const record = await journal.load();
+  assert.ok(record?.kind === 'working');
+  await journal.save({ ...record, keep: '/old' });
   for (const one of [deps, operators]) await repairOf(one).finishInterrupted();
   assert.equal((await inspectDirectory(operators, layout)).kind, 'incomplete');
   assert.deepEqual(

@@ -66,14 +66,14 @@ test(
     await node.stop();
     const tls = { certFile: 'a', keyFile: 'b', caFile: 'c' };
     await nodes.diskOf(1).disk.makeDirectory('/etcd/member/snap');
-    for (const [options, message] of [
-      [{ cluster: 'other' }, /belongs to the cluster "", not "other"/],
-      [{ tls, peers: { 1: 'node-1:7000' } }, /runs without the option tls/],
-      [{ id: 2, peers: { 2: urlOf(1) } }, /belongs to node 1 at .*, not to node 2/],
-      [{ peers: { 1: urlOf(2) } }, /belongs to node 1 at .*, not to node 1 at http:..node-2/],
-      [{ dataDir: '/etcd' }, /directory of an etcd member/],
+    for (const [name, options, message] of [
+      ['another cluster name', { cluster: 'other' }, /belongs to the cluster "", not "other"/],
+      ['TLS for a cluster without it', { tls, peers: { 1: 'node-1:7000' } }, /runs without the option tls/],
+      ['another id', { id: 2, peers: { 2: urlOf(1) } }, /belongs to node 1 at .*, not to node 2/],
+      ['another URL', { peers: { 1: urlOf(2) } }, /belongs to node 1 at .*, not to node 1 at http:..node-2/],
+      ['a directory of etcd', { dataDir: '/etcd' }, /directory of an etcd member/],
     ] as const)
-      await assert.rejects(nodes.start(1, options), { code: 'replica/other-cluster', message });
+      await assert.rejects(nodes.start(1, options), { code: 'replica/other-cluster', message }, name);
     await nodes.diskOf(1).disk.makeDirectory('/data/member/snap');
     assert.deepEqual(await (await nodes.start(1)).list(), ['a']);
   }),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeFileDurably } from '@quorate/storage';
 import { DurableList } from '../node/testing/stored-list.ts';
+import type { ReplicaOptions } from './api.ts';
 import { peersOf } from './testing/make-context.ts';
 import { electionMs, withNodes } from './testing/scripted-nodes.ts';
 
@@ -45,15 +46,15 @@ test(
     await assert.rejects(node.backup('/backup'), { code: 'replica/storage' });
     const controller = new AbortController();
     let isReleased = false;
-    node.machine.snapshot = (() =>
-      (function* () {
-        try {
-          controller.abort();
-          for (;;) yield new Uint8Array(100_000);
-        } finally {
-          isReleased = true;
-        }
-      })()) as never;
+    const machine: ReplicaOptions['machine'] = node.machine;
+    machine.snapshot = function* () {
+      try {
+        controller.abort();
+        for (;;) yield new Uint8Array(100_000);
+      } finally {
+        isReleased = true;
+      }
+    };
     await assert.rejects(node.backup('/backup', { signal: controller.signal }), { code: 'replica/aborted' });
     assert.ok(isReleased);
     assert.deepEqual([await disk.readFile('/backup'), (await disk.list('/')).sort()], [earlier, ['backup', 'data']]);
@@ -118,8 +119,8 @@ test(
       ['/backup', 'replica/storage', /neither a backup nor .* it is damaged/],
       ['/missing', 'replica/storage', /neither a backup nor .*: (?!it is damaged)/],
     ] as const) {
-      await assert.rejects(nodes.recover(1, from, { ...alone, machine }), { code, message });
-      assert.deepEqual(machine.items, ['a', 'later']);
+      await assert.rejects(nodes.recover(1, from, { ...alone, machine }), { code, message }, from);
+      assert.deepEqual(machine.items, ['a', 'later'], from);
     }
     machine.restore(['foreign'], { position: 5, instance: 'other' });
     await assert.rejects(nodes.recover(1, '/data', { ...alone, machine }), { code: 'replica/other-cluster' });

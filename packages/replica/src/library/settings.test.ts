@@ -39,13 +39,16 @@ test('options get the defaults of the README, and peers get one spelling and one
 });
 
 test('options at their limits are accepted', () => {
-  for (const options of [
-    { electionMs: 50, commandBytesMax: 1, snapshotEvery: 1, leaderPriority: 0, join: true },
-    { electionMs: 60_000, commandBytesMax: 64 * 1024 * 1024, listen: 'http://0.0.0.0:1', cluster: 'x' },
-    { id: 'a', compareStates: false, chooseLeader: true },
-  ]) {
+  for (const [name, options] of [
+    ['the lower limits', { electionMs: 50, commandBytesMax: 1, snapshotEvery: 1, leaderPriority: 0, join: true }],
+    [
+      'the upper limits',
+      { electionMs: 60_000, commandBytesMax: 64 * 1024 * 1024, listen: 'http://0.0.0.0:1', cluster: 'x' },
+    ],
+    ['a text as the id, and the switches', { id: 'a', compareStates: false, chooseLeader: true }],
+  ] as const) {
     const settings = settingsWith(options);
-    assert.deepEqual(settings, { ...settings, ...options });
+    assert.deepEqual(settings, { ...settings, ...options }, name);
   }
   settingsWith({ logger: silentLogger, onFatal() {}, timeoutMs: 0.5, signal: new AbortController().signal });
   assert.equal(settingsWith({ tls, peers: { 1: 'a:1' } }).url, 'https://a:1');

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics } from '@quorate/base';
-import { createMessage, emptyConfState, type Message, MessageType, StateType } from '@quorate/raft';
+import { double } from '@quorate/base/testing';
+import { createMessage, emptyConfState, type Message, MessageType, type RawNode, StateType } from '@quorate/raft';
 import type { ReplicaOptions } from './api.ts';
 import { StateFiles } from './open-files.ts';
 import { ClusterState } from './state/cluster-state.ts';
@@ -27,26 +28,32 @@ async function setUp(options: Partial<ReplicaOptions> = {}) {
     isMachineAhead: false,
   };
   const raft = { state: StateType.Leader as StateType, match: 0, isConnected: true, commit: 0 };
-  const node = {
+  const node = double<RawNode>({
     basicStatus: () => ({ softState: raft }),
     withProgress: (visit: (id: bigint, progress: object) => void) => visit(3n, raft),
     restoreCommitIndex: (commit: number) => Object.assign(raft, { commit }),
-  };
-  const withNode = (action: (own: typeof node) => void) => action(node);
-  const deps = { state, node, snapshots, isConnected: () => raft.isConnected, withNode };
-  return { ...setup, state, raft, policy: new StreamSnapshots(setup.context, deps as unknown as StreamSnapshotsDeps) };
+  });
+  const withNode = (action: (own: RawNode) => void) => action(node);
+  const deps = double<StreamSnapshotsDeps>({ state, node, snapshots, isConnected: () => raft.isConnected, withNode });
+  return { ...setup, state, raft, policy: new StreamSnapshots(setup.context, deps) };
 }
 
 test('a snapshot is due after 100,000 commands or 32 MiB, and later for a large state', async () => {
-  const cases: [snapshotEvery: number | undefined, commands: number, logBytes: number, stateBytes: number][] = [
-    [undefined, 100_000, 1_000, 0],
-    [undefined, 0, 32 * mebibyte, 0],
-    [undefined, 0, 50 * mebibyte, 100 * mebibyte],
-    [undefined, 0, 128 * mebibyte, 1_000 * mebibyte],
-    [7, 7, 1_000, 100 * mebibyte],
-    [7, 0, 128 * mebibyte, 0],
+  const cases: [
+    name: string,
+    snapshotEvery: number | undefined,
+    commands: number,
+    logBytes: number,
+    stateBytes: number,
+  ][] = [
+    ['100,000 commands', undefined, 100_000, 1_000, 0],
+    ['32 MiB of log', undefined, 0, 32 * mebibyte, 0],
+    ['half the size of a large state', undefined, 0, 50 * mebibyte, 100 * mebibyte],
+    ['128 MiB of log for a very large state', undefined, 0, 128 * mebibyte, 1_000 * mebibyte],
+    ['snapshotEvery with a large state', 7, 7, 1_000, 100 * mebibyte],
+    ['128 MiB of log before snapshotEvery', 7, 0, 128 * mebibyte, 0],
   ];
-  for (const [snapshotEvery, commands, logBytes, bytes] of cases) {
+  for (const [name, snapshotEvery, commands, logBytes, bytes] of cases) {
     const { policy, state, clock } = await setUp({ snapshotEvery });
     clock.advance(5_000);
     state.lastSnapshot = { position: 10, bytes };
@@ -54,7 +61,7 @@ test('a snapshot is due after 100,000 commands or 32 MiB, and later for a large 
       state.cluster.position = 10 + Math.max(0, commands - less);
       return policy.isDue(2, logBytes - 2 * 256 - less);
     };
-    assert.deepEqual([isDue(1), isDue(0)], [false, true]);
+    assert.deepEqual([isDue(1), isDue(0)], [false, true], name);
   }
 });
 
@@ -91,15 +98,15 @@ test('a failed snapshot is logged once, and the next one waits for 30 seconds', 
 });
 
 test('the log keeps 8 MiB, and on a leader up to 512 MiB that a connected follower needs', async () => {
-  const cases: [change: object, hasSnapshotOf: number, kept: number][] = [
-    [{ match: 700 }, 0, 692],
-    [{ match: 300 }, 0, 300],
-    [{ match: 3 }, 0, 188],
-    [{ match: 3 }, 400, 400],
-    [{ match: 300, isConnected: false }, 0, 692],
-    [{ match: 300, state: StateType.Follower }, 0, 692],
+  const cases: [name: string, change: object, hasSnapshotOf: number, kept: number][] = [
+    ['a follower that is up to date', { match: 700 }, 0, 692],
+    ['a follower that lags', { match: 300 }, 0, 300],
+    ['a follower that lags by more than 512 MiB', { match: 3 }, 0, 188],
+    ['a follower that receives a snapshot', { match: 3 }, 400, 400],
+    ['a disconnected follower', { match: 300, isConnected: false }, 0, 692],
+    ['a node that does not lead', { match: 300, state: StateType.Follower }, 0, 692],
   ];
-  for (const [change, hasSnapshotOf, expected] of cases) {
+  for (const [name, change, hasSnapshotOf, expected] of cases) {
     const { policy, raft, state } = await setUp();
     Object.assign(raft, change);
     state.appliedIndex = hasSnapshotOf;
@@ -107,7 +114,7 @@ test('the log keeps 8 MiB, and on a leader up to 512 MiB that a connected follow
     let kept = 0;
     for (let index = 4; index <= 700; index += 4)
       kept = policy.keepAfter({ appliedIndex: index, appliedTerm: 1, appliedBytes: index * (mebibyte - 256) });
-    assert.equal(kept, expected);
+    assert.equal(kept, expected, name);
   }
 });
 

@@ -66,18 +66,18 @@ test('each member applies a put while the sync of one member hangs, but not whil
 
 test('acknowledgements, votes and vote requests wait for the sync, and responses to heartbeats do not', async () => {
   const { MsgAppResp, MsgVote, MsgVoteResp, MsgTimeoutNow, MsgHeartbeat, MsgHeartbeatResp } = MessageType;
-  for (const [message, before, after] of [
-    [append(2), [], [MsgAppResp]],
-    [{ type: MsgVote }, [], [MsgVoteResp]],
-    [{ type: MsgTimeoutNow }, [], [MsgVote, MsgVote]],
-    [{ type: MsgHeartbeat }, [MsgHeartbeatResp], []],
+  for (const [name, message, before, after] of [
+    ['an append', append(2), [], [MsgAppResp]],
+    ['a vote request', { type: MsgVote }, [], [MsgVoteResp]],
+    ['a transfer of the leadership', { type: MsgTimeoutNow }, [], [MsgVote, MsgVote]],
+    ['a heartbeat', { type: MsgHeartbeat }, [MsgHeartbeatResp], []],
   ] as const) {
     const { setup, receive, endSync } = await slowFollower();
     const sent = () => setup.sent.splice(0).map(({ type }) => type);
     await receive(message);
-    assert.deepEqual(sent(), before);
+    assert.deepEqual(sent(), before, name);
     await endSync();
-    assert.deepEqual(sent(), after);
+    assert.deepEqual(sent(), after, name);
   }
 });
 
@@ -105,10 +105,10 @@ test('the sync of an overwritten entry does not acknowledge the entry that repla
 });
 
 test('past unsyncedBytesMax a leader delays proposals and a follower drops entries, until the disk catches up', async () => {
-  for (const [slow, client, applied] of [
-    [0, 0, [2, 2, 2]],
-    [0, 1, [2, 2, 2]],
-    [1, 0, [4, 1, 4]],
+  for (const [name, slow, client, applied] of [
+    ['a slow leader with its own proposals', 0, 0, [2, 2, 2]],
+    ['a slow leader with forwarded proposals', 0, 1, [2, 2, 2]],
+    ['a slow follower', 1, 0, [4, 1, 4]],
   ] as const) {
     const { clock, members } = await startThree({ unsyncedBytesMax: 150 });
     const appliedCounts = () => members.map(({ setup }) => payloads(setup.applied));
@@ -117,11 +117,11 @@ test('past unsyncedBytesMax a leader delays proposals and a follower drops entri
       put(members[client]);
       await clock.advanceAsync(heartbeatMs);
     }
-    assert.deepEqual(appliedCounts(), applied);
+    assert.deepEqual(appliedCounts(), applied, name);
     members[slow].setup.sync = () => Promise.resolve();
     await endSync();
     await clock.advanceAsync(2 * heartbeatMs);
-    assert.deepEqual(appliedCounts(), [4, 4, 4]);
+    assert.deepEqual(appliedCounts(), [4, 4, 4], name);
   }
 });
 

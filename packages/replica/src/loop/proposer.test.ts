@@ -66,21 +66,21 @@ test('a proposal that raft rejects fails', () => {
 });
 
 test("a leader's own proposal reaches raft only while the member leads in the same term", () => {
-  for (const [state, term, isProposed] of [
-    [StateType.Leader, 2, true],
-    [StateType.Leader, 3, false],
-    [StateType.Follower, 2, false],
+  for (const [name, state, term, isProposed] of [
+    ['the leader of the same term', StateType.Leader, 2, true],
+    ['the leader of a later term', StateType.Leader, 3, false],
+    ['a follower', StateType.Follower, 2, false],
   ] as const) {
     const { proposer, log, call, node } = make();
     Object.assign(node, { state, term });
     proposer.add(9, new Uint8Array(3), call('revoke'), 0, undefined, 2);
     proposer.add(4, new Uint8Array(3), call('put'), 0);
     proposer.addConfChange({ type: 1, nodeId: 2n, context: new Uint8Array(0) }, call('remove'), 2);
-    assert.equal(proposer.isEmpty, false);
+    assert.equal(proposer.isEmpty, false, name);
     proposer.proposeAll(node.asNode);
-    assert.deepEqual([node.entries.length, node.changes.length], isProposed ? [2, 1] : [1, 0]);
-    assert.deepEqual(log, isProposed ? [] : ['revoke: dropped', 'remove: dropped']);
-    assert.deepEqual([proposer.pending, proposer.isEmpty], [isProposed ? 2 : 1, true]);
+    assert.deepEqual([node.entries.length, node.changes.length], isProposed ? [2, 1] : [1, 0], name);
+    assert.deepEqual(log, isProposed ? [] : ['revoke: dropped', 'remove: dropped'], name);
+    assert.deepEqual([proposer.pending, proposer.isEmpty], [isProposed ? 2 : 1, true], name);
   }
 });
 

@@ -99,18 +99,22 @@ test('a timeout names an election or a lost connection during the wait', () => {
 });
 
 test('only the sole voter campaigns at once, one time, and it is alone only without learners', () => {
-  for (const [voters, learners, campaigns, isAlone] of [
-    [[1n], [], true, true],
-    [[1n], [2n], true, false],
-    [[2n], [1n], false, false],
-    [[1n, 2n], [], false, false],
+  for (const [name, voters, learners, campaigns, isAlone] of [
+    ['the only member', [1n], [], true, true],
+    ['the sole voter with a learner', [1n], [2n], true, false],
+    ['a learner', [2n], [1n], false, false],
+    ['one of two voters', [1n, 2n], [], false, false],
   ] as const) {
     const { role, follow, events } = setUp([...voters], [...learners]);
     follow(0n, 0);
-    assert.deepEqual([role.isAlone, role.campaignIfSoleVoter(), role.campaignIfSoleVoter()], [false, campaigns, false]);
-    assert.equal(events.length, Number(campaigns));
+    assert.deepEqual(
+      [role.isAlone, role.campaignIfSoleVoter(), role.campaignIfSoleVoter()],
+      [false, campaigns, false],
+      name,
+    );
+    assert.equal(events.length, Number(campaigns), name);
     follow(1n, 1);
-    assert.equal(role.isAlone, isAlone);
+    assert.equal(role.isAlone, isAlone, name);
   }
 });
 

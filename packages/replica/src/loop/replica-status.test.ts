@@ -127,10 +127,10 @@ test('a stopped member sends nothing when its sync ends, and keeps no timer', as
 });
 
 test('skipped ticks start an election early, unless the member must not campaign', async () => {
-  for (const [ticks, isUnfit, campaigns] of [
-    [9, false, false],
-    [10, false, true],
-    [10, true, false],
+  for (const [name, ticks, isUnfit, campaigns] of [
+    ['one tick too few', 9, false, false],
+    ['enough ticks', 10, false, true],
+    ['enough ticks with an incomplete log', 10, true, false],
   ] as const) {
     const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
     replica.start();
@@ -138,7 +138,7 @@ test('skipped ticks start an election early, unless the member must not campaign
     replica.candidacy.setObstacle('incomplete-log', isUnfit);
     replica.advanceTicks(ticks);
     await setup.clock.settleAsync();
-    assert.equal(setup.sent.length > 0, campaigns);
+    assert.equal(setup.sent.length > 0, campaigns, name);
   }
 });
 

@@ -50,18 +50,18 @@ test('successors are ordered by disk, replication, priority, log and the age of 
 });
 
 test('a leader gives way only to a fit voter with a higher priority that has the entries of the previous tick', () => {
-  for (const [follower, transferee, expected] of [
-    [{ priority: 2 }, 0n, 3n],
-    [{ priority: 2 }, 2n, undefined],
-    [{ priority: 2, match: 4 }, 0n, undefined],
-    [{ priority: 2, fitness: Fitness.slowDisk }, 0n, undefined],
-    [{}, 0n, undefined],
+  for (const [name, follower, transferee, expected] of [
+    ['a higher priority', { priority: 2 }, 0n, 3n],
+    ['a transfer in progress', { priority: 2 }, 2n, undefined],
+    ['a follower that lags', { priority: 2, match: 4 }, 0n, undefined],
+    ['a follower with a slow disk', { priority: 2, fitness: Fitness.slowDisk }, 0n, undefined],
+    ['the same priority', {}, 0n, undefined],
   ] as const) {
     const setup = setUp({}, follower);
     const leader = new ReluctantLeader(setup, { electionMs: 100, followsPriorities: true });
-    assert.equal(leader.tick(0, true), undefined);
+    assert.equal(leader.tick(0, true), undefined, name);
     Object.assign(setup.raft, { lastIndex: 6, leadTransferee: transferee });
-    assert.equal(leader.tick(10, true), expected);
+    assert.equal(leader.tick(10, true), expected, name);
   }
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { createMessage, type Message, MessageType } from '@quorate/raft';
 import { LostLogGuard, type LostLogGuardDeps, type LostLogGuardOptions } from './lost-log-guard.ts';
 import { GuardedCluster } from './testing/guarded-cluster.ts';
@@ -213,7 +213,7 @@ test('a guard asks for no member lists once the log is complete or stale', async
 
 test('a read completes a log only if the member has a leader, and the log is neither lost nor stale', async () => {
   const completed: string[] = [];
-  for (const kind of ['unverified', 'restored', 'lost', 'recovering', 'stale']) {
+  for (const kind of ['unverified', 'restored', 'lost', 'recovering', 'stale'] as const) {
     for (const leader of [0n, 1n]) {
       const clock = new ManualClock();
       const replica = {
@@ -222,7 +222,7 @@ test('a read completes a log only if the member has a leader, and the log is nei
         linearizableRead: ({ readable }: { readable: () => void }) => readable(),
         whenLogDurable: async () => {},
       };
-      const deps = {
+      const deps = double<LostLogGuardDeps>({
         clock,
         logger: silentLogger,
         replica,
@@ -230,8 +230,8 @@ test('a read completes a log only if the member has a leader, and the log is nei
         logStatus: { kind, lostTerm: 2 },
         logStatusFile: { save: async () => {} },
         onComplete: () => completed.push(`${kind} with leader ${leader}`),
-      };
-      new LostLogGuard(deps as unknown as LostLogGuardDeps, {} as LostLogGuardOptions).entriesApplied();
+      });
+      new LostLogGuard(deps, double<LostLogGuardOptions>({})).entriesApplied();
       await clock.settleAsync();
     }
   }

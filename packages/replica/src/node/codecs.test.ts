@@ -65,9 +65,13 @@ test('structuredCodec rejects what would not come back, and names the cause and 
     [cyclic, '.cause.cyclic is an error inside its own cause'],
   ];
   for (const [part, cause] of causes) {
-    assert.throws(() => structuredCodec.encode({ users: new Map([['ada', [0, part]]]) }, 'command'), {
-      message: `value.users.get("ada")[1]${cause}, which structuredCodec cannot store`,
-    });
+    assert.throws(
+      () => structuredCodec.encode({ users: new Map([['ada', [0, part]]]) }, 'command'),
+      {
+        message: `value.users.get("ada")[1]${cause}, which structuredCodec cannot store`,
+      },
+      cause,
+    );
   }
 });
 

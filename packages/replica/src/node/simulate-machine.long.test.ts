@@ -136,7 +136,12 @@ for (const [name, change, message] of faults) {
 }
 
 test('mistyped options and commands are named', async () => {
-  for (const more of [{ seeds: 3 }, { seed: undefined }, { machine: new Tally() }, { command: () => 1n }]) {
-    await assert.rejects(run({}, more), { code: 'replica/invalid-argument' });
+  for (const [name, more] of [
+    ['an unknown option', { seeds: 3 }],
+    ['no seed', { seed: undefined }],
+    ['a machine instead of a function', { machine: new Tally() }],
+    ['a bigint as a command', { command: () => 1n }],
+  ] as const) {
+    await assert.rejects(run({}, more), { code: 'replica/invalid-argument' }, name);
   }
 });

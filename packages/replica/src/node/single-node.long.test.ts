@@ -134,23 +134,27 @@ test('every call ends at its timeout and by its signal, and names the cause', as
 
 test('mistyped options are named before anything is written', async (t) => {
   const { start, pathOf } = await listCluster(t, 1);
-  for (const [options, message] of [
-    [{ datadir: 'x' }, /unknown option datadir;/],
-    [{ id: Number.NaN }, /an id must be/],
-    [{ id: 2 }, /peers must contain this node/],
-    [{ peers: ['a:1'] }, /peers must be an object/],
-    [{ peers: { 1: 'a:1', 2: 'HTTP://A:1/' } }, /two peers/],
-    [{ peers: { 1: 'https://a:1' } }, /without the option tls/],
-    [{ peers: { 1: 'a' } }, /host:port/],
-    [{ machine: machineWith({ apply: async () => {} }) }, /synchronous/],
-    [{ machine: { apply() {} } }, /machine.snapshot must be a function/],
-    [{ tls: { certFile: 'a', keyFile: 'b', caFile: '' } }, /caFile/],
-    [{ electionMs: '100' }, /electionMs/],
-    [{ chooseLeader: 'yes' }, /chooseLeader/],
-    [{ chooseLeader: true, leaderPriority: -1 }, /leaderPriority/],
-    [{ signal: new AbortController() }, /AbortSignal/],
+  for (const [name, options, message] of [
+    ['an unknown option', { datadir: 'x' }, /unknown option datadir;/],
+    ['NaN as the id', { id: Number.NaN }, /an id must be/],
+    ['an id that is not among the peers', { id: 2 }, /peers must contain this node/],
+    ['peers as an array', { peers: ['a:1'] }, /peers must be an object/],
+    ['two peers with one address', { peers: { 1: 'a:1', 2: 'HTTP://A:1/' } }, /two peers/],
+    ['https without TLS', { peers: { 1: 'https://a:1' } }, /without the option tls/],
+    ['a peer without a port', { peers: { 1: 'a' } }, /host:port/],
+    ['an asynchronous apply', { machine: machineWith({ apply: async () => {} }) }, /synchronous/],
+    ['a machine without snapshot', { machine: { apply() {} } }, /machine.snapshot must be a function/],
+    ['an empty caFile', { tls: { certFile: 'a', keyFile: 'b', caFile: '' } }, /caFile/],
+    ['a text as electionMs', { electionMs: '100' }, /electionMs/],
+    ['a text as chooseLeader', { chooseLeader: 'yes' }, /chooseLeader/],
+    ['a negative priority', { chooseLeader: true, leaderPriority: -1 }, /leaderPriority/],
+    ['a controller as the signal', { signal: new AbortController() }, /AbortSignal/],
   ] as const) {
-    await assert.rejects(start(1, options as Partial<ReplicaOptions>), { code: 'replica/invalid-argument', message });
+    await assert.rejects(
+      start(1, options as Partial<ReplicaOptions>),
+      { code: 'replica/invalid-argument', message },
+      name,
+    );
   }
   assert.equal(fs.existsSync(pathOf(1)), false);
 });

@@ -62,9 +62,14 @@ test('a candidate is better by its connections, its speed or its priority', () =
 
 test('of two better candidates, the first has more connections, a higher priority or lower delays', () => {
   const leader = memberSpeed(1n, { disk: 300, reached: [1n] });
-  for (const worse of [{ reached: [1n, 2n], priority: 3 }, { disk: 5 }, { disk: 6, priority: 2 }]) {
+  const cases: [string, Figures][] = [
+    ['fewer connections despite a higher priority', { reached: [1n, 2n], priority: 3 }],
+    ['a lower priority', { disk: 5 }],
+    ['a slower disk', { disk: 6, priority: 2 }],
+  ];
+  for (const [name, worse] of cases) {
     const candidates = [memberSpeed(2n, worse), memberSpeed(3n, { disk: 5, priority: 2 })];
-    assert.equal(chooseLeader(leader, candidates, electionMs)[0]?.member.id, 3n);
+    assert.equal(chooseLeader(leader, candidates, electionMs)[0]?.member.id, 3n, name);
   }
 });
 

@@ -30,25 +30,25 @@ function responseOf(result: ApplyResult | undefined) {
 
 test('a put has the same effect whether the fast path or the generated codec decodes its entry', async () => {
   const ids = [1n, 127n, 128n, 0xffff_ffffn, 0x1_0000_0000n, 0x8123_4567_89ab_cdefn, 0xffff_ffff_ffff_ffffn];
-  const inits: Partial<etcdserverpb.PutRequest>[] = [
-    {},
-    { value: latin1ToBytes('') },
-    { key: latin1ToBytes('x'.repeat(300)), value: latin1ToBytes('y'.repeat(70_000)) },
-    { lease: 5n },
-    { lease: 5n, value: latin1ToBytes('y'.repeat(70_000)) },
-    { ignoreLease: true, value: latin1ToBytes('z'.repeat(70_000)) },
-    { lease: -5n, prevKv: true },
-    { prevKv: true, ignoreLease: true },
-    { value: latin1ToBytes(''), ignoreValue: true, prevKv: true },
+  const inits: [string, Partial<etcdserverpb.PutRequest>][] = [
+    ['a plain put', {}],
+    ['an empty value', { value: latin1ToBytes('') }],
+    ['a long key and a large value', { key: latin1ToBytes('x'.repeat(300)), value: latin1ToBytes('y'.repeat(70_000)) }],
+    ['a lease', { lease: 5n }],
+    ['a lease and a large value', { lease: 5n, value: latin1ToBytes('y'.repeat(70_000)) }],
+    ['ignoreLease and a large value', { ignoreLease: true, value: latin1ToBytes('z'.repeat(70_000)) }],
+    ['a negative lease and prevKv', { lease: -5n, prevKv: true }],
+    ['prevKv and ignoreLease', { prevKv: true, ignoreLease: true }],
+    ['ignoreValue and prevKv', { value: latin1ToBytes(''), ignoreValue: true, prevKv: true }],
   ];
   const machines = await Promise.all([TestMachine.open(clock), TestMachine.open(clock)]);
   for (const machine of machines) for (const lease of [5n, -5n]) machine.grant(lease);
   for (const id of ids) {
-    for (const init of inits) {
+    for (const [name, init] of inits) {
       const byHand = machines[0]?.applyBytes(putEntry(id, init), id);
       // An entry whose header has a user name is decoded by the generated codec.
       const byCodec = machines[1]?.applyBytes(putEntry(id, init, { username: 'u' }), id);
-      assert.deepEqual(responseOf(byHand), responseOf(byCodec));
+      assert.deepEqual(responseOf(byHand), responseOf(byCodec), `${name}, id ${id}`);
     }
   }
   const [first, second] = machines.map((machine) => {

@@ -167,7 +167,7 @@ test('a write to the v2 store is reported, and its other requests are not', asyn
     ['SYNC', ''],
   ] as const) {
     machine.applyBytes(Request.encode(Request.create({ id: 5n, method, path: '/1/k' })), 5n);
-    assert.equal(diverging(), expected);
+    assert.equal(diverging(), expected, method);
   }
 });
 

@@ -48,21 +48,22 @@ test('the test of a downgrade is a request about the membership, but an alarm is
 
 test('a request of the v2 store is either about the membership, a write of other data, or neither', () => {
   const attributes = '/0/members/a/attributes';
-  const rows: readonly [etcdserverpb.Request, unknown[] | undefined, isWrite: boolean][] = [
-    [v2('PUT', '/0/version', '3.4.0'), ['3.4.0'], false],
-    [v2('PUT', attributes, '{"name":7,"clientURLs":["u",7]}'), [10n, '', ['u']], false],
-    [v2('PUT', attributes, 'null'), [10n, '', []], false],
-    [v2('DELETE', '/0/version'), undefined, false],
-    [v2('PUT', '/0/members/a/other'), undefined, false],
-    [v2('POST', '/1/key'), undefined, true],
-    [v2('QGET', '/1/key'), undefined, false],
+  const rows: readonly [name: string, etcdserverpb.Request, unknown[] | undefined, isWrite: boolean][] = [
+    ['the cluster version', v2('PUT', '/0/version', '3.4.0'), ['3.4.0'], false],
+    ['attributes of wrong types', v2('PUT', attributes, '{"name":7,"clientURLs":["u",7]}'), [10n, '', ['u']], false],
+    ['null as the attributes', v2('PUT', attributes, 'null'), [10n, '', []], false],
+    ['a delete of the version', v2('DELETE', '/0/version'), undefined, false],
+    ['another key of a member', v2('PUT', '/0/members/a/other'), undefined, false],
+    ['a write of other data', v2('POST', '/1/key'), undefined, true],
+    ['a read of other data', v2('QGET', '/1/key'), undefined, false],
   ];
-  for (const [request, expected, isWrite] of rows) {
+  for (const [name, request, expected, isWrite] of rows) {
     const { changes, membership } = recordChanges();
     const read = readV2Request(Request.encode(request)) ?? assert.fail('no request');
     assert.deepEqual(
       [applyV2Request(read, membership), changes[0], writesV2Data(read)],
       [!!expected, expected, isWrite],
+      name,
     );
   }
   assert.throws(() => applyV2Request(v2('PUT', attributes, '{'), recordChanges().membership), {

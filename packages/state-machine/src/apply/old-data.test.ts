@@ -57,6 +57,7 @@ test('users whose names differ only in bytes that are not UTF-8 keep their own p
     assert.deepEqual(
       [...'abc'].filter((one) => typeof machine.put(one, 'v') === 'object'),
       [own],
+      JSON.stringify(name),
     );
   }
   machine.auth.records.setEnabled(false);

@@ -51,26 +51,29 @@ const guarded = {
   compare: [compare('g', { target: CompareTarget.MOD, modRevision: 300 })],
   success: [putOp('k', 'v')],
 };
-const requests: Request[] = [
-  { put: PutRequest.create({ key: latin1ToBytes('k'), value: latin1ToBytes('v'), ...options }) },
-  { put: PutRequest.create({ key: latin1ToBytes('k') }) },
-  { put: PutRequest.create({ key: latin1ToBytes('k'), value: new Uint8Array(200) }) },
-  { txn: TxnRequest.create(guarded) },
-  { txn: TxnRequest.create({ ...guarded, failure: [rangeOp('')] }) },
+const requests: [string, Request][] = [
+  [
+    'a put with all options',
+    { put: PutRequest.create({ key: latin1ToBytes('k'), value: latin1ToBytes('v'), ...options }) },
+  ],
+  ['a put without a value', { put: PutRequest.create({ key: latin1ToBytes('k') }) }],
+  ['a put with a long value', { put: PutRequest.create({ key: latin1ToBytes('k'), value: new Uint8Array(200) }) }],
+  ['a guarded put', { txn: TxnRequest.create(guarded) }],
+  ['a guarded put with a range on failure', { txn: TxnRequest.create({ ...guarded, failure: [rangeOp('')] }) }],
 ];
 
 test('the decoder reads each put and each guarded put that members encode, with any id', () => {
-  for (const request of requests) {
+  for (const [name, request] of requests) {
     for (let bits = 1n; bits <= 64n; bits++) {
       const data = entryOf(request, (1n << bits) - 1n);
-      assert.equal(readFast(data), readWithCodec(data));
+      assert.equal(readFast(data), readWithCodec(data), `${name}, an id of ${bits} bits`);
     }
   }
 });
 
 test('the decoder accepts a changed entry only if the codec reads the same request', () => {
   const bytes = [0, 1, 2, 0x08, 0x0a, 0x10, 0x12, 0x18, 0x1a, 0x20, 0x28, 0x30, 0x38, 0x80];
-  for (const request of requests.toSpliced(2, 1)) {
+  for (const [name, request] of requests.toSpliced(2, 1)) {
     const intact = [...entryOf(request, 300n)];
     for (const [at, byte] of intact.entries()) {
       const changed = [...bytes, byte - 1, byte + 1, byte + 2].map((other) => intact.with(at, other));
@@ -85,8 +88,8 @@ test('the decoder accepts a changed entry only if the codec reads the same reque
         try {
           fast = readFast(data);
         } catch (error) {
-          assert.ok(error instanceof DecodeError);
-          assert.throws(() => InternalRaftRequest.decode(data), DecodeError);
+          assert.ok(error instanceof DecodeError, name);
+          assert.throws(() => InternalRaftRequest.decode(data), DecodeError, name);
         }
         if (fast !== undefined) assert.equal(fast, readWithCodec(data), data.toHex());
       }
@@ -126,14 +129,17 @@ test('the decoder leaves an entry to the codec if any of its messages has a new 
   const unknown = Uint8Array.of(0x78, 0x01);
   const put = PutRequest.create({ key: latin1ToBytes('k') });
   const [guard, operation] = [guarded.compare[0] ?? assert.fail(), putOp('k', 'v')];
-  const changed: Request[] = [
-    { put: { ...put, unknown } },
-    { txn: TxnRequest.create({ ...guarded, compare: [{ ...guard, unknown }] }) },
-    { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, unknown }] }) },
-    { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, requestPut: { ...put, unknown } }] }) },
-    { txn: { ...TxnRequest.create(guarded), unknown } },
+  const changed: [string, Request][] = [
+    ['in a put', { put: { ...put, unknown } }],
+    ['in a compare', { txn: TxnRequest.create({ ...guarded, compare: [{ ...guard, unknown }] }) }],
+    ['in an operation', { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, unknown }] }) }],
+    [
+      'in the put of an operation',
+      { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, requestPut: { ...put, unknown } }] }) },
+    ],
+    ['in a transaction', { txn: { ...TxnRequest.create(guarded), unknown } }],
   ];
-  for (const request of changed) assert.equal(readFast(entryOf(request, 1n)), undefined);
+  for (const [name, request] of changed) assert.equal(readFast(entryOf(request, 1n)), undefined, name);
   const header = { ...RequestHeader.create({ id: 1n }), unknown };
   assert.equal(readFast(InternalRaftRequest.encode(InternalRaftRequest.create({ put, header }))), undefined);
 });

@@ -96,13 +96,13 @@ test('a password is hashed in steps only if the entry has it in plain text and h
     },
   });
   const cases = [
-    [{ password: 'p' }, 1, 'hashed p'],
-    [{ password: 'p', hashedPassword: 'aGFzaA==' }, 0, 'hash'],
-    [{}, 0, ''],
+    ['only plain text', { password: 'p' }, 1, 'hashed p'],
+    ['plain text and a hash', { password: 'p', hashedPassword: 'aGFzaA==' }, 0, 'hash'],
+    ['no password', {}, 0, ''],
   ] as const;
-  for (const [fields, ...expected] of cases) {
+  for (const [name, fields, ...expected] of cases) {
     const authUserChangePassword = AuthUserChangePasswordRequest.create({ name: 'u', ...fields });
     const steps = [...store.applyInSteps(InternalRaftRequest.create({ authUserChangePassword }), anonymous, 1)];
-    assert.deepEqual([steps.length, utf8FromBytes(store.records.user('u')?.password as Uint8Array)], expected);
+    assert.deepEqual([steps.length, utf8FromBytes(store.records.user('u')?.password as Uint8Array)], expected, name);
   }
 });

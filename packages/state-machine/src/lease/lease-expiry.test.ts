@@ -30,8 +30,7 @@ function start({ revokes = true, checkpoints = false } = {}) {
 }
 
 /** No public interface shows the memory that leases hold. */
-const sizeOf = (expiry: LeaseExpiry, name: 'expiries' | 'checkpoints' | 'pendingRenewals') =>
-  (expiry as unknown as Record<typeof name, { size: number }>)[name].size;
+const sizeOf = (expiry: LeaseExpiry, name: 'expiries' | 'checkpoints' | 'pendingRenewals') => expiry[name].size;
 const heapSizes = (expiry: LeaseExpiry) => [sizeOf(expiry, 'expiries'), sizeOf(expiry, 'checkpoints')];
 
 test('a member that is not the primary neither expires nor renews leases', () => {

@@ -32,15 +32,15 @@ test('a replaced or restored membership has nothing of the previous one, also af
 
 test('damaged records of the membership prevent the start', () => {
   const rows = [
-    [BucketId.members, '2', encodeMember(memberOf(1n)), /under another id/],
-    [BucketId.members, '1', utf8ToBytes('{'), { code: 'membership/bad-json' }],
-    [BucketId.membersRemoved, 'x', utf8ToBytes('removed'), /not a member id/],
-    [BucketId.cluster, 'downgrade', utf8ToBytes('{'), /downgrade is malformed/],
+    ['a member under another id', BucketId.members, '2', encodeMember(memberOf(1n)), /under another id/],
+    ['a member that is no JSON', BucketId.members, '1', utf8ToBytes('{'), { code: 'membership/bad-json' }],
+    ['a malformed removed id', BucketId.membersRemoved, 'x', utf8ToBytes('removed'), /not a member id/],
+    ['a downgrade that is no JSON', BucketId.cluster, 'downgrade', utf8ToBytes('{'), /downgrade is malformed/],
   ] as const;
-  for (const [bucket, key, value, error] of rows) {
+  for (const [name, bucket, key, value, error] of rows) {
     const backend = createBackend();
     backend.put(bucket, utf8ToBytes(key), value);
-    assert.throws(() => new Cluster({ backend }), error);
+    assert.throws(() => new Cluster({ backend }), error, name);
   }
 });
 

@@ -65,17 +65,17 @@ test('a cancelled hash has no result, also during the second hash of an empty st
 
 test('a compaction keeps digests only for a limited number of keys, of 1 KiB on average, without damage', async () => {
   // A record takes 49 bytes besides its value.
-  for (const [count, valueLength, hasDamage, expected] of [
-    [50, 975, false, 2],
-    [51, 975, false, undefined],
-    [50, 974, false, undefined],
-    [50, 975, true, undefined],
+  for (const [name, count, valueLength, hasDamage, expected] of [
+    ['at both limits', 50, 975, false, 2],
+    ['one key too many', 51, 975, false, undefined],
+    ['records that are one byte too short', 50, 974, false, undefined],
+    ['damage', 50, 975, true, undefined],
   ] as const) {
     const { store, write, reportDamage } = createStore({ recordCacheSlots: 1 });
     write(numberedKeys(count, () => 'v'.repeat(valueLength)));
     if (hasDamage) reportDamage();
     await hashForCompaction(store, 2, -1, shortSlices().work);
-    assert.equal(store.compactionHashes.digests?.revision, expected);
+    assert.equal(store.compactionHashes.digests?.revision, expected, name);
   }
 });
 

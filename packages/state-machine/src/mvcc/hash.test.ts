@@ -39,7 +39,7 @@ test('the hashes are equal to those of etcd', async () => {
   for (const [revision, compacted, hash] of observed) {
     if (compacted > machine.store.compactRevision) await compact(machine, compacted);
     const expected = { hash, compactRevision: compacted, hashRevision: revision, currentRevision: 10 };
-    assert.deepEqual(await hashKeys(machine.store, revision), expected);
+    assert.deepEqual(await hashKeys(machine.store, revision), expected, `revision ${revision}, compacted ${compacted}`);
   }
   assert.equal(await hashKeys(machine.store, 7), 'ErrGRPCCompacted');
   assert.equal(await hashKeys(machine.store, 11), 'ErrGRPCFutureRev');

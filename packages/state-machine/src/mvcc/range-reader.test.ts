@@ -162,19 +162,19 @@ test('the rest of a range is read in slices, which end when their time is over',
 });
 
 test('the count after a page is remembered only for an ascending list with a revision, a rest and short keys', () => {
-  const rows: readonly [Init, endLength: number, number | undefined][] = [
-    [{}, 4090, 3],
-    [{}, 4091, undefined],
-    [{ revision: 0 }, 1, undefined],
-    [{ sortOrder: DESCEND, limit: 4 }, 1, undefined],
-    [{ key: latin1ToBytes(keyAt(1)), limit: 1 }, 1, 3],
+  const rows: readonly [name: string, Init, endLength: number, number | undefined][] = [
+    ['the longest range end', {}, 4090, 3],
+    ['a range end that is one byte too long', {}, 4091, undefined],
+    ['no revision', { revision: 0 }, 1, undefined],
+    ['a descending order', { sortOrder: DESCEND, limit: 4 }, 1, undefined],
+    ['a page that starts at a later key', { key: latin1ToBytes(keyAt(1)), limit: 1 }, 1, 3],
   ];
-  for (const [init, endLength, expected] of rows) {
+  for (const [name, init, endLength, expected] of rows) {
     const { store, write } = createStore();
     write(numberedKeys(5));
     const request = rangeOfAll({ rangeEnd: latin1ToBytes('l'.repeat(endLength)), revision: 2, limit: 2, ...init });
     store.range(request);
-    assert.equal(store.pageCounts.find({ ...request, key: latin1ToBytes(`${keyAt(1)}\0`) }), expected);
+    assert.equal(store.pageCounts.find({ ...request, key: latin1ToBytes(`${keyAt(1)}\0`) }), expected, name);
   }
 });
 
@@ -191,7 +191,7 @@ test('the counts of the last 32 pages are remembered', () => {
 
 test('only a request for one current key-value without further options is a plain get', () => {
   const isPlain = (init: Init) => isPlainGet(rangeOfAll({ rangeEnd: emptyBytes, ...init }));
-  for (const init of [{}, { revision: -1 }, { limit: 1 }]) assert.equal(isPlain(init), true);
+  for (const init of [{}, { revision: -1 }, { limit: 1 }]) assert.equal(isPlain(init), true, JSON.stringify(init));
   const others: Init[] = [{ rangeEnd: Uint8Array.of(0) }, { revision: 1 }, { countOnly: true }, { keysOnly: true }];
   for (const bound of ['minMod', 'maxMod', 'minCreate', 'maxCreate']) others.push({ [`${bound}Revision`]: 1 });
   for (const init of others) assert.equal(isPlain(init), false, JSON.stringify(init));

@@ -61,19 +61,23 @@ test('the growth of a put is the change of the size that it causes, without a ch
   const [size] = new RangeSizes(machine.store).track([{ key: 'k', end: 'l' }]);
   assert.ok(size !== undefined);
   const puts = [
-    { value: new Uint8Array(100), lease: 2n ** 40n },
-    { value: new Uint8Array(100), lease: 2n ** 40n },
-    { value: new Uint8Array(300), lease: 2n ** 40n },
-    { value: new Uint8Array(5), ignoreLease: true },
-    { ignoreValue: true, lease: 2n ** 40n },
-    { ignoreLease: true },
-  ];
-  for (const fields of puts) {
+    ['a new key', { value: new Uint8Array(100), lease: 2n ** 40n }],
+    ['the same size again', { value: new Uint8Array(100), lease: 2n ** 40n }],
+    ['a longer value', { value: new Uint8Array(300), lease: 2n ** 40n }],
+    ['a shorter value with ignoreLease', { value: new Uint8Array(5), ignoreLease: true }],
+    ['ignoreValue', { ignoreValue: true, lease: 2n ** 40n }],
+    ['an empty value with ignoreLease', { ignoreLease: true }],
+  ] as const;
+  for (const [name, fields] of puts) {
     const put = PutRequest.create({ key: latin1ToBytes('k'), ...fields });
     const { keys, bytes }: KeysSize = size;
     const growth = growthOf(machine.store, put);
     machine.propose({ put });
-    assert.deepEqual([growth.keys, growth.bytes, growth.previousBytes], [size.keys - keys, size.bytes - bytes, bytes]);
+    assert.deepEqual(
+      [growth.keys, growth.bytes, growth.previousBytes],
+      [size.keys - keys, size.bytes - bytes, bytes],
+      name,
+    );
   }
   assert.equal(growthOf(machine.store, PutRequest.create({ key: latin1ToBytes('k'), lease: 2n ** 62n })).bytes, 0);
 });

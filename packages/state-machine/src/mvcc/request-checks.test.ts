@@ -46,32 +46,32 @@ test('a put that keeps its value is rejected if a delete without an end may have
   const keep = putOp('b', '', { ignoreValue: true });
   const nested = (...success: etcdserverpb.RequestOp[]) => txnOp({ success: [txnOp({ failure: success })] });
   const deleteAll = deleteOp('a', '\0');
-  for (const success of [
-    [deleteAll, keep],
-    [deleteAll, nested(keep)],
-    [nested(deleteAll), keep],
-    [nested(deleteAll), nested(keep)],
-  ]) {
-    assert.equal(check({ success }), 'ErrGRPCDuplicateKey');
+  for (const [name, success] of [
+    ['nothing is nested', [deleteAll, keep]],
+    ['the put is nested', [deleteAll, nested(keep)]],
+    ['the delete is nested', [nested(deleteAll), keep]],
+    ['both are nested', [nested(deleteAll), nested(keep)]],
+  ] as const) {
+    assert.equal(check({ success: [...success] }), 'ErrGRPCDuplicateKey', name);
   }
   assert.equal(check({ success: [txnOp({ success: [deleteAll], failure: [keep] })] }), undefined);
   assert.equal(check({ success: [deleteOp('c', '\0'), nested(keep)] }), undefined);
 });
 
 test('a range stream accepts only the order of the keys, and no filter', () => {
-  const rows: readonly [Partial<etcdserverpb.RangeRequest>, string | undefined][] = [
-    [{}, undefined],
-    [{ sortOrder: 1 }, undefined],
-    [{ sortTarget: 4 }, undefined],
-    [{ sortOrder: 2 }, 'RangeStreamSortOrder'],
-    [{ sortOrder: 1, sortTarget: 1 }, 'RangeStreamSortOrder'],
-    [{ maxModRevision: 1 }, 'RangeStreamRevisionFilter'],
-    [{ key: new Uint8Array(0) }, 'ErrGRPCEmptyKey'],
-    [{ sortOrder: 3 }, 'ErrGRPCInvalidSortOption'],
-    [{ sortOrder: -1 }, 'ErrGRPCInvalidSortOption'],
-    [{ sortTarget: 5 }, 'ErrGRPCInvalidSortOption'],
+  const rows: readonly [string, Partial<etcdserverpb.RangeRequest>, string | undefined][] = [
+    ['no options', {}, undefined],
+    ['ascending keys', { sortOrder: 1 }, undefined],
+    ['a sort target without an order', { sortTarget: 4 }, undefined],
+    ['descending keys', { sortOrder: 2 }, 'RangeStreamSortOrder'],
+    ['ascending versions', { sortOrder: 1, sortTarget: 1 }, 'RangeStreamSortOrder'],
+    ['a revision filter', { maxModRevision: 1 }, 'RangeStreamRevisionFilter'],
+    ['an empty key', { key: new Uint8Array(0) }, 'ErrGRPCEmptyKey'],
+    ['an order above the valid ones', { sortOrder: 3 }, 'ErrGRPCInvalidSortOption'],
+    ['a negative order', { sortOrder: -1 }, 'ErrGRPCInvalidSortOption'],
+    ['an unknown sort target', { sortTarget: 5 }, 'ErrGRPCInvalidSortOption'],
   ];
-  for (const [init, expected] of rows) assert.equal(checkRangeStreamRequest(rangeOfAll(init)), expected);
+  for (const [name, init, expected] of rows) assert.equal(checkRangeStreamRequest(rangeOfAll(init)), expected, name);
 });
 
 test('a nested transaction may have as many operations as its outer transactions leave', () => {
@@ -79,22 +79,26 @@ test('a nested transaction may have as many operations as its outer transactions
   for (const branch of ['success', 'failure']) {
     for (const inner of [{ success: two }, { failure: two }, { compare: [compare('a', {}), compare('b', {})] }]) {
       const init = { [branch]: [txnOp(inner)] };
-      assert.deepEqual([check(init, 3), check(init, 2)], [undefined, 'ErrGRPCTooManyOps']);
+      assert.deepEqual(
+        [check(init, 3), check(init, 2)],
+        [undefined, 'ErrGRPCTooManyOps'],
+        `${Object.keys(inner)} within ${branch}`,
+      );
     }
   }
 });
 
 test('a transaction is read-only or serializable only if each operation of both branches is', () => {
   const [local, linearizable] = [rangeOp('a', { serializable: true }), rangeOp('a')];
-  for (const [other, ...expected] of [
-    [local, true, true],
-    [linearizable, true, false],
-    [putOp('a'), false, false],
-    [txnOp({}), false, false],
+  for (const [name, other, ...expected] of [
+    ['a serializable range', local, true, true],
+    ['a linearizable range', linearizable, true, false],
+    ['a put', putOp('a'), false, false],
+    ['a nested transaction', txnOp({}), false, false],
   ] as const) {
     for (const branch of ['success', 'failure']) {
       const request = TxnRequest.create({ success: [local], failure: [local], [branch]: [local, other] });
-      assert.deepEqual([isReadOnlyTxn(request), isSerializableTxn(request)], expected);
+      assert.deepEqual([isReadOnlyTxn(request), isSerializableTxn(request)], expected, `${name} in ${branch}`);
     }
   }
 });

@@ -57,26 +57,26 @@ test('a load reads at most 1024 records or about 1 MiB in a step, and reports it
 
 test('the stored compactions decide the revisions after a restart, and only an unfinished one continues', async () => {
   const rows = [
-    [undefined, undefined, [4, -1, false]],
-    [0, undefined, [4, -1, false]],
-    [3, 3, [4, 3, false]],
-    [3, undefined, [4, 3, true]],
-    [4, 3, [4, 4, true]],
-    [undefined, 9, [9, 9, false]],
-    [9, 3, [9, 9, true]],
+    ['no compaction', undefined, undefined, [4, -1, false]],
+    ['a compaction scheduled at revision 0', 0, undefined, [4, -1, false]],
+    ['a finished compaction', 3, 3, [4, 3, false]],
+    ['an unfinished first compaction', 3, undefined, [4, 3, true]],
+    ['an unfinished second compaction', 4, 3, [4, 4, true]],
+    ['a finished compaction after the last record', undefined, 9, [9, 9, false]],
+    ['an unfinished compaction after the last record', 9, 3, [9, 9, true]],
   ] as const;
-  for (const [scheduled, finished, expected] of rows) {
+  for (const [name, scheduled, finished, expected] of rows) {
     const { backend, deps, write } = createStore();
     for (let i = 0; i < 3; i++) write({ a: 'v' });
-    const save = (name: string, revision: number | undefined) =>
-      revision === undefined || backend.put(BucketId.meta, latin1ToBytes(name), encodeRevisionKey(revision, 0, false));
+    const save = (key: string, revision: number | undefined) =>
+      revision === undefined || backend.put(BucketId.meta, latin1ToBytes(key), encodeRevisionKey(revision, 0, false));
     save(MetaKey.scheduledCompactRevision, scheduled);
     save(MetaKey.finishedCompactRevision, finished);
     const store = await openStore(deps);
-    assert.equal(store.superseded.bytes === 0, store.compactRevision >= 4);
+    assert.equal(store.superseded.bytes === 0, store.compactRevision >= 4, name);
     await store.whenCompacted();
     const hasContinued = backend.getRevision(2, 0) === undefined;
-    assert.deepEqual([store.currentRevision, store.compactRevision, hasContinued], expected);
+    assert.deepEqual([store.currentRevision, store.compactRevision, hasContinued], expected, name);
   }
 });
 

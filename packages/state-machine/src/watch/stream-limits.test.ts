@@ -74,17 +74,17 @@ test('each request tells whether the stream has fewer than 128 waiting responses
 
 test('a stream may always have 4 KiB of watchers, and more until all watchers together exceed the limit', () => {
   // Each of these watchers takes 512 bytes.
-  for (const [watcherBytesMax, count] of [
-    [0, 8],
-    [5119, 10],
-    [5120, 11],
+  for (const [name, watcherBytesMax, count] of [
+    ['no shared memory', 0, 8],
+    ['one byte less than ten watchers take', 5119, 10],
+    ['exactly what ten watchers take', 5120, 11],
   ] as const) {
     const { hub, watch } = createHub({ watcherBytesMax });
     const [created, fields] = [[] as unknown[], { key: 'abc', rangeEnd: 'xyz' }];
     let rejected = 0;
     const { stream } = watch(fields, { onCreated: (id) => created.push(id), onNoMemory: () => rejected++ });
     for (let i = 1; i < 12; i++) stream.create(createRequest(fields));
-    assert.deepEqual([created, rejected, hub.watcherBytes], [[...Array(count).keys()], 12 - count, 512 * count]);
+    assert.deepEqual([created, rejected, hub.watcherBytes], [[...Array(count).keys()], 12 - count, 512 * count], name);
   }
 });
 

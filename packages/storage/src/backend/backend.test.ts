@@ -327,20 +327,19 @@ test('a scan of committed records rejects a key that is not a revision, and a da
   const intact = Buffer.from(await disk.readFile(path));
   const key = intact.indexOf(encodeRevisionKey(150, 0, false));
   const page = key - (key % 4096);
-  // These are the separator, the highest bytes of both numbers, the id of the page, and the size of its first value.
   const damages = [
-    [key + 8, 'backend'],
-    [key, 'backend'],
-    [key + 9, 'backend'],
-    [page, 'bbolt'],
-    [page + 30, 'bbolt'],
+    ['the separator of a key', key + 8, 'backend'],
+    ['the highest byte of the main revision', key, 'backend'],
+    ['the highest byte of the sub revision', key + 9, 'backend'],
+    ['the id of the page', page, 'bbolt'],
+    ['the size of the first value of the page', page + 30, 'bbolt'],
   ] as const;
-  for (const [position, layer] of damages) {
+  for (const [name, position, layer] of damages) {
     const file = await disk.open(path, { write: true });
     await file.write([Uint8Array.from(intact).fill(0xff, position, position + 1)], 0);
     await file.close();
     const backend = await open(disk);
-    assert.throws(() => backend.scanCommitted?.(0, 0, () => true), { code: `${layer}/corrupt` });
+    assert.throws(() => backend.scanCommitted?.(0, 0, () => true), { code: `${layer}/corrupt` }, name);
     await backend.close();
   }
 });

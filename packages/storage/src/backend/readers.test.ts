@@ -265,13 +265,14 @@ test('both walks accept a revision up to its bounds, and no other key', async ()
 test('a revision at the limit is unsafe only in a file without a stamp, and if a second key confirms it', async () => {
   const high = 9e15;
   const compacted: [Uint8Array, Uint8Array][] = [[latin1ToBytes('finishedCompactRev'), record(high)[0]]];
-  const cases: [Parameters<typeof readerOf>, bigint | undefined][] = [
-    [[{ key: [record(high - 1), record(high)] }], BigInt(high)],
-    [[{ key: [record(high - 1), record(high)] }, true], undefined],
-    [[{ key: [record(5), record(high)] }], undefined],
-    [[{ key: [record(high)], meta: compacted }], BigInt(high)],
+  const cases: [string, Parameters<typeof readerOf>, bigint | undefined][] = [
+    ['a second key confirms it', [{ key: [record(high - 1), record(high)] }], BigInt(high)],
+    ['a file with a stamp', [{ key: [record(high - 1), record(high)] }, true], undefined],
+    ['no key confirms it', [{ key: [record(5), record(high)] }], undefined],
+    ['the compacted revision confirms it', [{ key: [record(high)], meta: compacted }], BigInt(high)],
   ];
-  for (const [content, expected] of cases) assert.equal((await readerOf(...content)).unsafeRevision(), expected);
+  for (const [name, content, expected] of cases)
+    assert.equal((await readerOf(...content)).unsafeRevision(), expected, name);
 });
 
 test('each located record is the requested one, and a prefetch returns the record after its branch', async () => {

@@ -112,15 +112,15 @@ test('a record keeps all its fields, and needs the right checksum unless it has 
   await writeInstanceRecord(disk, layout, record);
   assert.deepEqual(await readInstanceRecord(disk, layout), record);
   const { checksum, ...fields } = JSON.parse(await disk.text(paths[2]));
-  const cases: [object, string][] = [
-    [fields, 'a:p'],
-    [{ ...fields, memberId: 'b', checksum }, '-'],
-    [{ ...fields, instance: { origin: 'other' } }, '-'],
-    [{ ...fields, clusterId: 'x' }, '-'],
+  const cases: [string, object, string][] = [
+    ['no checksum', fields, 'a:p'],
+    ['a wrong checksum', { ...fields, memberId: 'b', checksum }, '-'],
+    ['an unknown origin', { ...fields, instance: { origin: 'other' } }, '-'],
+    ['a malformed cluster id', { ...fields, clusterId: 'x' }, '-'],
   ];
-  for (const [content, expected] of cases) {
+  for (const [name, content, expected] of cases) {
     await disk.put(paths[2], JSON.stringify(content));
-    assert.equal(textOf(await readLogRecord(disk, layout)), expected);
+    assert.equal(textOf(await readLogRecord(disk, layout)), expected, name);
   }
   disk.fail('read', '.instance');
   assert.equal(await recordsOn(disk), 'a:p -');

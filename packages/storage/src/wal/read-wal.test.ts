@@ -105,10 +105,10 @@ test('a visit gets the records from the segment of its index on, and then the da
 
 test('a long visit pauses between its slices, and only when their time is over', async () => {
   const log = await logOf(Array.from({ length: 200 }, (_, i) => `E${i + 1}`).join(' '));
-  for (const [recordMs, expected] of [
-    [0, 0],
-    [1 / 32, 1],
-    [1, 3],
+  for (const [name, recordMs, expected] of [
+    ['records that take no time', 0, 0],
+    ['fast records', 1 / 32, 1],
+    ['slow records', 1, 3],
   ] as const) {
     let pauses = 0;
     await visitWal(
@@ -118,7 +118,7 @@ test('a long visit pauses between its slices, and only when their time is over',
       () => log.clock.skip(recordMs),
       async () => void pauses++,
     );
-    assert.equal(pauses, expected);
+    assert.equal(pauses, expected, name);
   }
 });
 
@@ -133,8 +133,8 @@ test('the salvage returns the entries up to the first gap, and names damage that
   for (const [script, index, expected, reason] of cases) {
     const log = await logOf(script);
     const { entries, damage } = await salvageEntries(log, directory, index);
-    assert.deepEqual([entriesText(entries), log.disk.openPaths], [expected, []]);
-    assert.match(String(damage), reason);
+    assert.deepEqual([entriesText(entries), log.disk.openPaths], [expected, []], script);
+    assert.match(String(damage), reason, script);
   }
   const log = await logOf('E1');
   assert.match(String((await salvageEntries(log, '/missing', 0)).damage), /file not found/);
@@ -181,13 +181,13 @@ test('a repair changes neither an intact nor a damaged segment, and reports a fa
 });
 
 test('a record counts as torn only if it has a whole sector of zeros in the last segment', async () => {
-  const cases: [number, number, boolean, string][] = [
-    [512, 512, true, 'wal/unexpected-eof'],
-    [512, 511, true, 'wal/crc-mismatch'],
-    [513, 1022, true, 'wal/crc-mismatch'],
-    [512, 512, false, 'wal/crc-mismatch'],
+  const cases: [string, number, number, boolean, string][] = [
+    ['a whole sector', 512, 512, true, 'wal/unexpected-eof'],
+    ['one byte less than a sector', 512, 511, true, 'wal/crc-mismatch'],
+    ['most of two sectors', 513, 1022, true, 'wal/crc-mismatch'],
+    ['a whole sector in an earlier segment', 512, 512, false, 'wal/crc-mismatch'],
   ];
-  for (const [position, count, isLast, code] of cases) {
+  for (const [name, position, count, isLast, code] of cases) {
     const log = await logOf('');
     const { wal } = await Wal.open(log, options);
     wal.append(undefined, [entryOf(1, 2, 3000)]);
@@ -197,18 +197,19 @@ test('a record counts as torn only if it has a whole sector of zeros in the last
     await assert.rejects(
       visitWal(log, directory, 0, () => {}),
       { code, data: { file: log.last, position: 64 } },
+      name,
     );
   }
 });
 
 test('a read window returns the places of the newest skipped entries, and the term before them', async () => {
   const script = 'E1 E2/3 H3/2 |3 E3/4 E4/5 H5/4 E5/5 H5/5';
-  const cases: [bytesMax: number, placesMax: number, string, number[], number][] = [
-    [180, 2, 'E5/5', [4, 5], 3],
-    [179, 9, '', [2, 3, 4, 5, 5], 0],
-    [540, 0, 'E3/4 E4/5 E5/5', [], 3],
+  const cases: [name: string, bytesMax: number, placesMax: number, string, number[], number][] = [
+    ['a window of one entry', 180, 2, 'E5/5', [4, 5], 3],
+    ['a window that is too small for an entry', 179, 9, '', [2, 3, 4, 5, 5], 0],
+    ['a window of three entries without places', 540, 0, 'E3/4 E4/5 E5/5', [], 3],
   ];
-  for (const [bytesMax, placesMax, rest, terms, previousTerm] of cases) {
+  for (const [name, bytesMax, placesMax, rest, terms, previousTerm] of cases) {
     const log = await logOf(script);
     const readWindow = { bytesMax, placesMax, appliedIndex: 5, keeps: () => false };
     const { wal, content } = await Wal.open(log, { ...options, readWindow });
@@ -223,10 +224,11 @@ test('a read window returns the places of the newest skipped entries, and the te
         skipped.bytes,
       ],
       [rest, terms, previousTerm, 20 * skipped.last.index],
+      name,
     );
     await reader.close();
     log.disk.fail('open', log.last);
-    if (placesMax > 0) await assert.rejects(EntryReader.open(log.disk, skipped.places), { code: 'io/EIO' });
-    assert.deepEqual(log.disk.openPaths, []);
+    if (placesMax > 0) await assert.rejects(EntryReader.open(log.disk, skipped.places), { code: 'io/EIO' }, name);
+    assert.deepEqual(log.disk.openPaths, [], name);
   }
 });

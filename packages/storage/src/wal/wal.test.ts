@@ -515,10 +515,10 @@ test('after random appends and restarts the log contains the same entries as a p
 });
 
 test('a log asks for more blocks at half of them, but one with long writes asks only if that is urgent', async () => {
-  for (const [size, isUrgent, expected] of [
-    [1000, false, 1],
-    [20_000, false, 0],
-    [20_000, true, 1],
+  for (const [name, size, isUrgent, expected] of [
+    ['short writes', 1000, false, 1],
+    ['long writes', 20_000, false, 0],
+    ['long writes and an urgent allocation', 20_000, true, 1],
   ] as const) {
     const { wal } = await newWal({ segmentBytes: 1_000_000 });
     let calls = 0;
@@ -526,9 +526,9 @@ test('a log asks for more blocks at half of them, but one with long writes asks 
     for (const one of range(1, 40, 1, size)) {
       wal.append(undefined, [one]);
       await wal.sync();
-      if (one.index === 17) assert.equal(calls, 0);
+      if (one.index === 17) assert.equal(calls, 0, name);
     }
-    assert.equal(calls, expected);
+    assert.equal(calls, expected, name);
     await wal.close();
   }
 });

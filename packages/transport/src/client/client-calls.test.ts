@@ -38,66 +38,74 @@ test('each kind of response gives the status of the gRPC specification, and free
   const noTrailers = '13 server closed the stream without sending trailers';
   const unexpected = (code: number, status: number) =>
     `${code} unexpected HTTP status code received from server: ${status}`;
-  const cases: [Uint8Array[], string[]][] = [
-    [[headers, body, trailers], ['ok 3']],
-    [[fields(':status=100'), fields(':status=199'), headers, body, trailers], ['ok 3']],
-    [[fields(':status=100', true)], [unexpected(2, 100), cancelled]],
-    [[fields(':status=99')], [unexpected(2, 99), cancelled]],
-    [[fields(':status=200')], [unexpected(2, 200), cancelled]],
-    [[fields(':status=200 content-type=text/html')], [unexpected(2, 200), cancelled]],
-    [[fields(':status=401 content-type=application/grpc')], [unexpected(16, 401), cancelled]],
-    [[fields(':status=400 grpc-status=3 grpc-message=a%20b', true)], ['3 a b']],
-    [[fields(':status=400 grpc-status=0', true)], ['13 cardinality violation: no response']],
-    [[fields(`${grpc} grpc-status=x`, true)], ['2 ']],
-    [[headers, body, fields('grpc-status=5', true)], ['5 ']],
-    [[headers, data(1, zeros(2)), fields('grpc-status=5', true)], ['5 ']],
-    [[headers, body, fields('x=y', true)], [noTrailers]],
-    [[headers, body, lastData(1, zeros(0))], [noTrailers]],
+  const cases: [string, Uint8Array[], string[]][] = [
+    ['a complete response', [headers, body, trailers], ['ok 3']],
+    ['informational headers first', [fields(':status=100'), fields(':status=199'), headers, body, trailers], ['ok 3']],
+    ['informational headers that end the stream', [fields(':status=100', true)], [unexpected(2, 100), cancelled]],
+    ['an HTTP status below 100', [fields(':status=99')], [unexpected(2, 99), cancelled]],
+    ['no content-type', [fields(':status=200')], [unexpected(2, 200), cancelled]],
+    ['another content-type', [fields(':status=200 content-type=text/html')], [unexpected(2, 200), cancelled]],
+    ['the HTTP status 401', [fields(':status=401 content-type=application/grpc')], [unexpected(16, 401), cancelled]],
+    ['a gRPC status beside an HTTP error', [fields(':status=400 grpc-status=3 grpc-message=a%20b', true)], ['3 a b']],
     [
+      'the status OK without a message',
+      [fields(':status=400 grpc-status=0', true)],
+      ['13 cardinality violation: no response'],
+    ],
+    ['a malformed gRPC status', [fields(`${grpc} grpc-status=x`, true)], ['2 ']],
+    ['an error after a message', [headers, body, fields('grpc-status=5', true)], ['5 ']],
+    ['an error after a part of a message', [headers, data(1, zeros(2)), fields('grpc-status=5', true)], ['5 ']],
+    ['trailers without a status', [headers, body, fields('x=y', true)], [noTrailers]],
+    ['no trailers', [headers, body, lastData(1, zeros(0))], [noTrailers]],
+    [
+      'headers in the middle',
       [headers, fields(':status=100')],
       ['13 headers in the middle of the response', cancelled],
     ],
+    ['two messages', [headers, body, body, trailers], ['13 cardinality violation: more than one response', cancelled]],
     [
-      [headers, body, body, trailers],
-      ['13 cardinality violation: more than one response', cancelled],
-    ],
-    [
+      'an unknown payload format',
       [headers, data(1, textMessage('a', 2))],
       ['13 grpc: received unexpected payload format', cancelled],
     ],
-    [[reset(1, Http2Code.noError)], ['13 stream ended without a status']],
-    [[reset(1, Http2Code.cancel)], ['1 stream terminated by RST_STREAM with error code: 8']],
-    [[headers, reset(1, Http2Code.internalError)], ['13 stream terminated by RST_STREAM with error code: 2']],
-    ...[2, 3].map((id): [Uint8Array[], string[]] => [
+    ['a reset without an error', [reset(1, Http2Code.noError)], ['13 stream ended without a status']],
+    ['a reset with CANCEL', [reset(1, Http2Code.cancel)], ['1 stream terminated by RST_STREAM with error code: 8']],
+    [
+      'a reset with INTERNAL_ERROR',
+      [headers, reset(1, Http2Code.internalError)],
+      ['13 stream terminated by RST_STREAM with error code: 2'],
+    ],
+    ...[2, 3].map((id): [string, Uint8Array[], string[]] => [
+      `headers on the idle stream ${id}`,
       [headersFrame(id, okHeaders)],
       ['14 HEADERS on an idle stream', 'GOAWAY 0 protocolError HEADERS on an idle stream', 'ended'],
     ]),
   ];
-  for (const [frames, expected] of cases) {
+  for (const [name, frames, expected] of cases) {
     const harness = startUnary();
-    assert.deepEqual([harness.exchange(...frames), harness.client.activeCalls], [expected, 0]);
+    assert.deepEqual([harness.exchange(...frames), harness.client.activeCalls], [expected, 0], name);
   }
 });
 
 test('a reset after the deadline counts as the deadline only if it is a cancellation', () => {
-  for (const [elapsedMs, code, expected] of [
-    [99, Http2Code.cancel, '1'],
-    [100, Http2Code.cancel, '4'],
-    [100, Http2Code.internalError, '13'],
+  for (const [name, elapsedMs, code, expected] of [
+    ['a cancellation before the deadline', 99, Http2Code.cancel, '1'],
+    ['a cancellation at the deadline', 100, Http2Code.cancel, '4'],
+    ['an internal error at the deadline', 100, Http2Code.internalError, '13'],
   ] as const) {
     const harness = startUnary({}, { timeoutMs: 100 });
     // The reset arrives before the timer of the deadline runs.
     harness.clock.nowMs = () => elapsedMs;
     harness.last.feed(reset(1, code));
-    assert.equal(harness.results[0]?.split(' ')[0], expected);
+    assert.equal(harness.results[0]?.split(' ')[0], expected, name);
   }
 });
 
 test('the smaller one of the limits of the client and the call applies to a response', () => {
-  for (const [own, general] of [
-    [3, 9],
-    [9, 3],
-    [undefined, 3],
+  for (const [name, own, general] of [
+    ['a smaller limit of the call', 3, 9],
+    ['a smaller limit of the client', 9, 3],
+    ['no limit of the call', undefined, 3],
   ] as const) {
     const respond = (text: string) =>
       startUnary({ limits: { messageBytesMax: general } }, { messageBytesMax: own }).exchange(
@@ -105,23 +113,23 @@ test('the smaller one of the limits of the client and the call applies to a resp
         data(1, textMessage(text)),
         trailers,
       );
-    assert.deepEqual(respond('abc'), ['ok 3']);
-    assert.deepEqual(respond('abcd'), ['8 grpc: received message larger than max (4 vs. 3)', cancelled]);
+    assert.deepEqual(respond('abc'), ['ok 3'], name);
+    assert.deepEqual(respond('abcd'), ['8 grpc: received message larger than max (4 vs. 3)', cancelled], name);
   }
 });
 
 test('a compressed response needs both its encoding and a decompressor', () => {
   const gunzip = (bytes: Uint8Array, bytesMax: number) => (bytes.length > 1 ? ('too-large' as const) : zeros(bytesMax));
   const fails = (problem: string) => [`13 grpc: cannot decompress the response: ${problem}`, cancelled];
-  for (const [decompressor, encoding, text, expected] of [
-    [gunzip, 'gzip', 'a', ['ok 7']],
-    [gunzip, 'gzip', 'ab', fails('too-large')],
-    [gunzip, 'identity', 'a', fails('corrupt')],
-    [null, 'gzip', 'a', fails('corrupt')],
+  for (const [name, decompressor, encoding, text, expected] of [
+    ['gzip with a decompressor', gunzip, 'gzip', 'a', ['ok 7']],
+    ['a message above the limit', gunzip, 'gzip', 'ab', fails('too-large')],
+    ['the encoding identity', gunzip, 'identity', 'a', fails('corrupt')],
+    ['no decompressor', null, 'gzip', 'a', fails('corrupt')],
   ] as const) {
     const harness = startUnary({ gunzip: decompressor }, { messageBytesMax: 7 });
     const response = [fields(`${grpc} grpc-encoding=${encoding}`), data(1, textMessage(text, 1)), trailers];
-    assert.deepEqual(harness.exchange(...response), expected);
+    assert.deepEqual(harness.exchange(...response), expected, name);
   }
 });
 
@@ -211,23 +219,39 @@ test('a call is reported as unprocessed only if it was unsent or refused, or if 
     return report;
   };
   const refusal = (id: number) => reset(id, Http2Code.refusedStream);
-  const cases: [Uint8Array[], string][] = [
-    [[1, 3, 5, 7].map(refusal), '14 refused'],
-    [[headers, refusal(1)], '14 undefined'],
-    [[reset(1, Http2Code.internalError)], '13 undefined'],
-    [[headersFrame(2, okHeaders)], '14 undefined'],
-    [[fields(`${grpc} grpc-status=14 grpc-message=connection%20error:%20EOF`, true)], '14 undefined'],
-    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=unsent`, true)], '14 unsent'],
-    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=refused`, true)], '14 refused'],
-    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=other`, true)], '14 undefined'],
-    [[fields(`${grpc} grpc-status=13 quorate-unprocessed=unsent`, true)], '13 undefined'],
-    [[headers, fields('grpc-status=14 quorate-unprocessed=unsent x=y', true)], '14 undefined'],
+  const cases: [string, Uint8Array[], string][] = [
+    ['a refusal of each attempt', [1, 3, 5, 7].map(refusal), '14 refused'],
+    ['a refusal after the headers', [headers, refusal(1)], '14 undefined'],
+    ['a reset with an internal error', [reset(1, Http2Code.internalError)], '13 undefined'],
+    ['a protocol error', [headersFrame(2, okHeaders)], '14 undefined'],
+    [
+      'a connection error in the status text',
+      [fields(`${grpc} grpc-status=14 grpc-message=connection%20error:%20EOF`, true)],
+      '14 undefined',
+    ],
+    ['a proxy reports unsent', [fields(`${grpc} grpc-status=14 quorate-unprocessed=unsent`, true)], '14 unsent'],
+    ['a proxy reports refused', [fields(`${grpc} grpc-status=14 quorate-unprocessed=refused`, true)], '14 refused'],
+    [
+      'a proxy reports an unknown reason',
+      [fields(`${grpc} grpc-status=14 quorate-unprocessed=other`, true)],
+      '14 undefined',
+    ],
+    [
+      'the trailer with another status',
+      [fields(`${grpc} grpc-status=13 quorate-unprocessed=unsent`, true)],
+      '13 undefined',
+    ],
+    [
+      'the trailer after the headers',
+      [headers, fields('grpc-status=14 quorate-unprocessed=unsent x=y', true)],
+      '14 undefined',
+    ],
   ];
-  for (const [frames, expected] of cases) {
+  for (const [name, frames, expected] of cases) {
     const harness = new ClientHarness();
     const report = call(harness);
     for (const frame of [settings, ...frames]) harness.exchange(frame);
-    assert.deepEqual(report, [expected]);
+    assert.deepEqual(report, [expected], name);
   }
   // The first call waits for a connection that fails, and the second call comes during the backoff.
   const harness = new ClientHarness();
@@ -333,19 +357,19 @@ describe('a stream', () => {
   });
 
   test('delivers its queued messages before a cancellation or a deadline that the server reports', () => {
-    for (const [end, code] of [
-      [fields('grpc-status=1', true), 1],
-      [fields('grpc-status=4', true), 4],
-      [reset(1, Http2Code.cancel), 1],
+    for (const [name, end, code] of [
+      ['the status CANCELLED', fields('grpc-status=1', true), 1],
+      ['the status DEADLINE_EXCEEDED', fields('grpc-status=4', true), 4],
+      ['a reset', reset(1, Http2Code.cancel), 1],
     ] as const) {
       const { harness, stream } = open();
       harness.exchange(settings, headers);
       stream.end();
       harness.exchange();
       stream.pause();
-      assert.deepEqual(harness.exchange(messages('a', 'b'), end), []);
+      assert.deepEqual(harness.exchange(messages('a', 'b'), end), [], name);
       stream.resume();
-      assert.deepEqual(harness.exchange(), ['a', 'b', `end ${code}`]);
+      assert.deepEqual(harness.exchange(), ['a', 'b', `end ${code}`], name);
     }
   });
 

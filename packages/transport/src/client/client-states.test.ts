@@ -108,12 +108,12 @@ test('a connection that is lost before the SETTINGS counts as a failed attempt',
 });
 
 test('the observer learns the kind of a loss', () => {
-  const losses: [(stream: CapturedStream) => void, string][] = [
-    [(stream) => stream.feed(utf8ToBytes('HTTP/1.1 400 Bad Request\r\n')), 'connection/http1'],
-    [(stream) => stream.feed(utf8ToBytes('SSH-2.0-OpenSSH\r\n')), 'connection/closed'],
-    [(stream) => stream.halfClose(), 'connection/closed'],
+  const losses: [name: string, (stream: CapturedStream) => void, string][] = [
+    ['an HTTP/1.1 response', (stream) => stream.feed(utf8ToBytes('HTTP/1.1 400 Bad Request\r\n')), 'connection/http1'],
+    ['another protocol', (stream) => stream.feed(utf8ToBytes('SSH-2.0-OpenSSH\r\n')), 'connection/closed'],
+    ['a closed connection', (stream) => stream.halfClose(), 'connection/closed'],
   ];
-  for (const [lose, expected] of losses) {
+  for (const [name, lose, expected] of losses) {
     const clock = new ManualClock();
     const stream = new CapturedStream(clock);
     const kinds: unknown[] = [];
@@ -123,7 +123,7 @@ test('the observer learns the kind of a loss', () => {
     new GrpcClient(deps, { authority: 'test' }).connect();
     clock.settle();
     lose(stream);
-    assert.deepEqual(kinds, [expected]);
+    assert.deepEqual(kinds, [expected], name);
   }
 });
 

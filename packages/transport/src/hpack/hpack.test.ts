@@ -95,7 +95,11 @@ describe('the HPACK decoder reproduces the examples of RFC 7541 appendix C', () 
     for (const [value, bits, expected] of cases) {
       const target = new Uint8Array(8);
       const end = writeHpackInteger(value, bits, 0, target, 0);
-      assert.equal(Buffer.from(target.subarray(0, end)).toString('hex'), expected);
+      assert.equal(
+        Buffer.from(target.subarray(0, end)).toString('hex'),
+        expected,
+        `${value} with a prefix of ${bits} bits`,
+      );
     }
   });
 

@@ -113,16 +113,16 @@ test('a flood guard allows its limit in each window, and more for the useful fra
 
 test('a header block may have one more CONTINUATION for each 4 KiB', () => {
   const assembly = new HeaderBlockAssembly({ ...defaultHttp2Limits, continuationsMax: 2 });
-  for (const [bytes, expected] of [
-    [4095, 2],
-    [4096, 3],
-    [0, 2],
+  for (const [name, bytes, expected] of [
+    ['one byte less than 4 KiB', 4095, 2],
+    ['4 KiB', 4096, 3],
+    ['an empty block', 0, 2],
   ] as const) {
-    assert.ok(assembly.begin(1, false, false, pattern, 7, 7 + bytes));
+    assert.ok(assembly.begin(1, false, false, pattern, 7, 7 + bytes), name);
     let count = 0;
     while (count < 9 && assembly.append(pattern, 3, 3)) count++;
-    assert.equal(count, expected);
-    assert.deepEqual(new Uint8Array(assembly.finish()), pattern.slice(7, 7 + bytes));
+    assert.equal(count, expected, name);
+    assert.deepEqual(new Uint8Array(assembly.finish()), pattern.slice(7, 7 + bytes), name);
   }
 });
 

@@ -142,17 +142,19 @@ describe('a receiver', () => {
   test('lets a body of a known length run 256 KiB ahead while the shared memory has room', () => {
     const requestMemory = { waitBytes: 1000, fullBytes: 1 << 20 };
     const known = post(1, [['content-length', '900000']]);
-    for (const [settings, head, heldBytes, expected] of [
-      [{ requestMemory }, known, 1000, 50 + 256 * 1024],
-      [{ requestMemory }, known, 1001, 50],
-      [{ requestMemory }, post(1), 0, 50],
-      [{}, known, 0, 50],
+    for (const [name, settings, head, heldBytes, expected] of [
+      ['memory at its limit', { requestMemory }, known, 1000, 50 + 256 * 1024],
+      ['memory above its limit', { requestMemory }, known, 1001, 50],
+      ['an unknown length', { requestMemory }, post(1), 0, 50],
+      ['no limit of the shared memory', {}, known, 0, 50],
     ] as const) {
       const server = new RecordedServer({ ...settings, limits: { streamWindowBytes: 100 } }).begin([], head, post(3));
       server.requests[1]?.[0].pause();
-      assert.deepEqual(updates(server.exchange(data(3, zeros(heldBytes)), data(1, zeros(50)))), [
-        `WINDOW 1 ${expected}`,
-      ]);
+      assert.deepEqual(
+        updates(server.exchange(data(3, zeros(heldBytes)), data(1, zeros(50)))),
+        [`WINDOW 1 ${expected}`],
+        name,
+      );
     }
   });
 });

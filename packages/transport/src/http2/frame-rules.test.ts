@@ -216,16 +216,20 @@ test('the server announces the limits that differ from the defaults of HTTP/2', 
 test('a body must have its content-length, with or without trailers', () => {
   const message = textMessage('a');
   const bodies = [
-    [lastData(idle, message)],
-    [data(idle, message), lastData(idle, zeros(0))],
-    [frame(FrameType.data, padded | endStream, idle, join(1, message, 0))],
-    [data(idle, message), headersFrame(idle, trailers, true)],
-  ];
+    ['one frame', [lastData(idle, message)]],
+    ['an empty last frame', [data(idle, message), lastData(idle, zeros(0))]],
+    ['a padded frame', [frame(FrameType.data, padded | endStream, idle, join(1, message, 0))]],
+    ['trailers', [data(idle, message), headersFrame(idle, trailers, true)]],
+  ] as const;
   const declare = (length: number, path = '/t.T/Hold', ends = false) =>
     headersFrame(idle, grpcHeaders(path, [['content-length', String(length)]]), ends);
-  for (const frames of bodies)
+  for (const [name, frames] of bodies)
     for (const length of [0, 5, 6, 7])
-      assert.deepEqual(start().exchange(declare(length), ...frames), length === 6 ? served : ['RST 11 protocolError']);
+      assert.deepEqual(
+        start().exchange(declare(length), ...frames),
+        length === 6 ? served : ['RST 11 protocolError'],
+        `${name}, content-length ${length}`,
+      );
   assert.deepEqual(start().exchange(declare(0, '/t.T/Watch', true)), ['Watch end']);
   assert.deepEqual(start().exchange(declare(1, '/t.T/Watch', true)), ['Watch cancel', 'RST 11 protocolError']);
 });
@@ -234,15 +238,15 @@ test('only the empty last frame of the same stream ends a unary request', () => 
   const request = [headersFrame(idle, hold), data(idle, textMessage('a'))];
   const twoMessages =
     'HEADERS 11 grpc grpc-status=13 grpc-message=cardinality violation: received more than one request message end';
-  const cases: [Uint8Array, string[]][] = [
-    [lastData(idle, zeros(0)), served],
-    [data(idle, zeros(0)), []],
-    [lastData(open, zeros(0)), ['Watch end']],
-    [frame(0x42, endStream, idle), []],
-    [lastData(idle, zeros(0)).subarray(0, 8), []],
-    [lastData(idle, zeros(5)), [twoMessages]],
+  const cases: [string, Uint8Array, string[]][] = [
+    ['an empty last frame', lastData(idle, zeros(0)), served],
+    ['an empty frame without END_STREAM', data(idle, zeros(0)), []],
+    ['the last frame of another stream', lastData(open, zeros(0)), ['Watch end']],
+    ['a frame of an unknown type', frame(0x42, endStream, idle), []],
+    ['an incomplete frame header', lastData(idle, zeros(0)).subarray(0, 8), []],
+    ['a second message', lastData(idle, zeros(5)), [twoMessages]],
   ];
-  for (const [next, expected] of cases) assert.deepEqual(start().exchange(...request, next), expected);
+  for (const [name, next, expected] of cases) assert.deepEqual(start().exchange(...request, next), expected, name);
   assert.deepEqual(start().exchange(...request, lastData(idle, zeros(0)), data(idle, zeros(1))), [
     ...served,
     'Hold cancel',

@@ -61,28 +61,36 @@ function start() {
 describe('a local unary call', () => {
   test('has one end, which it reports with its duration', async () => {
     const [a, b] = [utf8ToBytes('a'), utf8ToBytes('b')];
-    const ends: [(call: UnaryCall) => void, string, number][] = [
-      [(call) => call.reply(utf8ToBytes('xaby'), 1, 3), 'ab', 0],
-      [(call) => call.replyChunks([a, b]), 'ab', 0],
-      [(call) => call.fail(0, ''), 'status 2', 2],
+    const ends: [name: string, (call: UnaryCall) => void, string, number][] = [
+      ['reply', (call) => call.reply(utf8ToBytes('xaby'), 1, 3), 'ab', 0],
+      ['replyChunks', (call) => call.replyChunks([a, b]), 'ab', 0],
+      ['fail', (call) => call.fail(0, ''), 'status 2', 2],
     ];
-    for (const [end, expected, code] of ends)
+    for (const [name, end, expected, code] of ends)
       for (const tookMs of [10, 11]) {
         const { server, totals, unary, note } = start();
         const cancellation = new Cancellation();
         const result = unary({ cancellation, timeoutMs: 100, onSource: () => note('source') });
-        assert.deepEqual(server.wait(tookMs), ['enter', 'Hold request abc', 'leave']);
+        assert.deepEqual(server.wait(tookMs), ['enter', 'Hold request abc', 'leave'], `${name} after ${tookMs} ms`);
         const { held } = server;
         end(held);
-        for (const [again] of ends) again(held);
-        assert.equal(held.replySource?.(new CountedSource(1)), false);
+        for (const [, again] of ends) again(held);
+        assert.equal(held.replySource?.(new CountedSource(1)), false, `${name} after ${tookMs} ms`);
         held.onCancel(() => note('late'));
         cancellation.cancel();
         const [sent, slow] = [code === 0 ? ['sent 2'] : [], tookMs > 10 ? [`slow 1000 3 ${code === 0 ? 2 : 0}`] : []];
-        assert.deepEqual(server.wait(200), [...sent, `observed ${code} ${tookMs} ms`, `ended ${code}`, ...slow]);
+        assert.deepEqual(
+          server.wait(200),
+          [...sent, `observed ${code} ${tookMs} ms`, `ended ${code}`, ...slow],
+          `${name} after ${tookMs} ms`,
+        );
         const own = code === 0 ? { sent_bytes: 2, OK: 1 } : { Unknown: 1 };
-        assert.deepEqual(totals, { started: 1, unaries: 1, msg_received: 1, received_bytes: 3, msg_sent: 1, ...own });
-        assert.deepEqual([await result, held.cancelled], [expected, false]);
+        assert.deepEqual(
+          totals,
+          { started: 1, unaries: 1, msg_received: 1, received_bytes: 3, msg_sent: 1, ...own },
+          `${name} after ${tookMs} ms`,
+        );
+        assert.deepEqual([await result, held.cancelled], [expected, false], `${name} after ${tookMs} ms`);
       }
   });
 
@@ -117,20 +125,20 @@ describe('a local unary call', () => {
 
   test('copies a mebibyte of its response in a turn, and then releases the chunks', async () => {
     const half = zeros(512 * 1024);
-    for (const [count, expected] of [
-      [2, 0],
-      [3, 1],
-      [5, 2],
+    for (const [name, count, expected] of [
+      ['1 MiB', 2, 0],
+      ['1.5 MiB', 3, 1],
+      ['2.5 MiB', 5, 2],
     ] as const) {
       const { server, unary } = start();
       const result = unary();
       server.exchange();
-      assert.equal(server.held.replySource?.(new CountedSource(1)), false);
+      assert.equal(server.held.replySource?.(new CountedSource(1)), false, name);
       let [isSent, turns] = [false, 0];
       server.held.replyChunks(Array(count).fill(half), () => (isSent = true));
       for (; !isSent && turns < 9; turns++) server.clock.turn();
       const length = count * half.length;
-      assert.deepEqual([turns, await result, server.events[0]], [expected, `${length} bytes`, `sent ${length}`]);
+      assert.deepEqual([turns, await result, server.events[0]], [expected, `${length} bytes`, `sent ${length}`], name);
     }
   });
 

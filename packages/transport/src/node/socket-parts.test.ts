@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import type { Refusals } from '@quorate/base';
+import { double } from '@quorate/base/testing';
 import { gunzip } from './gunzip.ts';
 import { gzip } from './gzip.ts';
 import { IdleConnections } from './idle-connections.ts';
@@ -29,7 +30,7 @@ class FakeSocket extends EventEmitter {
   private readonly callbacks: (() => void)[] = [];
 
   get socket(): Socket {
-    return this as unknown as Socket;
+    return double<Socket>(this);
   }
 
   readonly destroy = () => Object.assign(this, { destroyed: true });
@@ -46,10 +47,11 @@ class FakeSocket extends EventEmitter {
     this.corked = undefined;
   }
 
-  write(bytes: Uint8Array, callback?: () => void): void {
+  write(bytes: Uint8Array, callback?: BufferEncoding | (() => void)): boolean {
     if (this.corked === undefined) this.writes.push(`${Buffer.from(bytes)}`);
     else this.corked += Buffer.from(bytes);
-    if (callback !== undefined) this.callbacks.push(callback);
+    if (typeof callback === 'function') this.callbacks.push(callback);
+    return false;
   }
 
   end(): void {
@@ -75,7 +77,7 @@ test('idle connections above the limit are closed from the oldest on, once they 
   let nowMs = 5000;
   t.mock.method(performance, 'now', () => nowMs);
   const reports: string[] = [];
-  const idle = new IdleConnections(2, 100, { report: (limit: string) => reports.push(limit) } as unknown as Refusals);
+  const idle = new IdleConnections(2, 100, double<Refusals>({ report: (limit) => reports.push(limit) }));
   const sockets = Array.from({ length: 6 }, () => new FakeSocket().socket);
   const [busy, gone, oldest, third, fourth, fifth] = sockets as [Socket, Socket, Socket, Socket, Socket, Socket];
   const closed = () => sockets.map(({ destroyed }) => Number(destroyed)).join('');
@@ -113,12 +115,16 @@ test('a connection is passed on with its first bytes, and without the listeners 
     const httpServer = new EventEmitter().on('connection', pass('http1')) as HttpServer;
     sniffProtocol(fake.socket, httpServer, pass('http2'), 500, silent);
     for (const [i, part] of parts.entries()) {
-      assert.deepEqual([fake.timeoutMs, passed], [i === 0 ? 0 : 500, []]);
+      assert.deepEqual([fake.timeoutMs, passed], [i === 0 ? 0 : 500, []], JSON.stringify(parts));
       fake.receive(part);
     }
     await until(() => passed.length > 0);
-    assert.deepEqual([passed, fake.unread, fake.isFlowing], [[`${expected} paused`], parts.join(''), true]);
-    assert.deepEqual([fake.eventNames(), fake.timeoutMs, silent.takeAll()], [['close'], 0, []]);
+    assert.deepEqual(
+      [passed, fake.unread, fake.isFlowing],
+      [[`${expected} paused`], parts.join(''), true],
+      JSON.stringify(parts),
+    );
+    assert.deepEqual([fake.eventNames(), fake.timeoutMs, silent.takeAll()], [['close'], 0, []], JSON.stringify(parts));
   }
 });
 
@@ -185,11 +191,11 @@ test('a byte stream joins the chunks of a write, and reports each event of its s
 });
 
 test('a TLS writer at least doubles its pieces within a 32nd of the free memory, which it gives back', () => {
-  for (const [freeBytes, length, pieces, takenBytes] of [
-    [32 * 32_000 - 1, 40_000, [16_000, 16_000, 8000], 0],
-    [32 * 32_000, 40_000, [32_000, 8000], 32_000],
-    [1e9, 20_000, [20_000], 32_000],
-    [1e9, 40_000, [40_000], 40_000],
+  for (const [name, freeBytes, length, pieces, takenBytes] of [
+    ['one byte too little memory to double', 32 * 32_000 - 1, 40_000, [16_000, 16_000, 8000], 0],
+    ['just enough memory to double', 32 * 32_000, 40_000, [32_000, 8000], 32_000],
+    ['a write below the doubled size', 1e9, 20_000, [20_000], 32_000],
+    ['a write above the doubled size', 1e9, 40_000, [40_000], 40_000],
   ] as const) {
     const [fake, memory] = [new FakeSocket(), { freeBytes }];
     const texts = ['a'.repeat(16_000), 'b'.repeat(100), 'c'.repeat(length - 16_100)];
@@ -200,16 +206,17 @@ test('a TLS writer at least doubles its pieces within a 32nd of the free memory,
       () => written++,
     );
     for (const [i] of pieces.entries()) {
-      assert.deepEqual([fake.writes.length, written], [i + 1, 0]);
+      assert.deepEqual([fake.writes.length, written], [i + 1, 0], name);
       fake.accept();
     }
     assert.deepEqual(
       [fake.writes.map((text) => text.length), fake.writes.join(''), written],
       [pieces, texts.join(''), 1],
+      name,
     );
-    assert.equal(memory.freeBytes, freeBytes - takenBytes);
+    assert.equal(memory.freeBytes, freeBytes - takenBytes, name);
     fake.emit('close');
-    assert.equal(memory.freeBytes, freeBytes);
+    assert.equal(memory.freeBytes, freeBytes, name);
   }
 });
 

@@ -132,22 +132,26 @@ const describeEnd = ({ code, bytes }: CallEnd) => `observed ${code} ${bytes}`;
 
 test('an observed unary call passes each end on, and reports it once with the size of the response', () => {
   const ok = ['observed 0 4', 'HEADERS 1 grpc', 'DATA 1 9', 'HEADERS 1 grpc-status=0 end'];
-  const ends: [(call: ObservedUnaryCall, server: RecordedServer) => unknown, string[]][] = [
-    [(call) => call.reply(zeros(9), 2, 6), ok],
-    [(call) => call.replyChunks([zeros(1), zeros(3)]), ok],
-    [(call) => assert.ok(call.replySource(new CountedSource(4))), ok.toSpliced(2, 1, 'DATA 1 5', 'DATA 1 4')],
-    [(call) => call.fail(5, ''), ['observed 5 0', 'HEADERS 1 grpc grpc-status=5 end']],
-    [(_, server) => server.feed(cancel(1)), ['observed 1 0', 'cancel']],
+  const ends: [name: string, (call: ObservedUnaryCall, server: RecordedServer) => unknown, string[]][] = [
+    ['reply', (call) => call.reply(zeros(9), 2, 6), ok],
+    ['replyChunks', (call) => call.replyChunks([zeros(1), zeros(3)]), ok],
+    [
+      'replySource',
+      (call) => assert.ok(call.replySource(new CountedSource(4))),
+      ok.toSpliced(2, 1, 'DATA 1 5', 'DATA 1 4'),
+    ],
+    ['fail', (call) => call.fail(5, ''), ['observed 5 0', 'HEADERS 1 grpc grpc-status=5 end']],
+    ['a cancellation', (_, server) => server.feed(cancel(1)), ['observed 1 0', 'cancel']],
   ];
-  for (const [end, expected] of ends) {
+  for (const [name, end, expected] of ends) {
     const server = new RecordedServer().begin([], unaryRequest(1, '/t.T/Hold'));
     const call = new ObservedUnaryCall(server.held, (one) => server.events.push(describeEnd(one)));
     call.onCancel(() => server.events.push('cancel'));
     end(call, server);
-    assert.deepEqual(server.exchange(), expected);
+    assert.deepEqual(server.exchange(), expected, name);
     call.fail(3, '');
     call.onCancel(() => server.events.push('late'));
-    assert.deepEqual(server.exchange(), call.cancelled ? ['late'] : []);
+    assert.deepEqual(server.exchange(), call.cancelled ? ['late'] : [], name);
   }
 });
 

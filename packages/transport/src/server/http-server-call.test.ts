@@ -32,8 +32,8 @@ test('a whole response has a content-length, and the response to HEAD has no bod
   for (const [method, length, expected] of cases) {
     const { server, response } = start(method);
     response.send(201, [['x', 'y']], zeros(length));
-    assert.deepEqual(server.exchange(), expected);
-    assert.deepEqual(server.exchange(data(1, zeros(1))), ['RST 1 streamClosed']);
+    assert.deepEqual(server.exchange(), expected, `${method} with ${length} bytes`);
+    assert.deepEqual(server.exchange(data(1, zeros(1))), ['RST 1 streamClosed'], `${method} with ${length} bytes`);
   }
 });
 
@@ -63,27 +63,32 @@ test('a response in parts to HEAD drops its body, and an early end stops the req
 });
 
 test('after any end of a response, its methods do nothing and its request delivers nothing', () => {
-  const ends: [(started: ReturnType<typeof start>) => void, string[]][] = [
-    [({ server }) => server.feed(cancel(1)), ['http cancel']],
-    [({ response }) => response.fail?.(13, ''), ['http cancel', 'RST 1 internalError']],
-    [({ response }) => response.send(200, [], zeros(11)), ['HEADERS 1 :status=200 content-length=11', 'DATA 1 10']],
+  const ends: [name: string, (started: ReturnType<typeof start>) => void, string[]][] = [
+    ['a cancellation', ({ server }) => server.feed(cancel(1)), ['http cancel']],
+    ['a failure', ({ response }) => response.fail?.(13, ''), ['http cancel', 'RST 1 internalError']],
     [
+      'a whole response',
+      ({ response }) => response.send(200, [], zeros(11)),
+      ['HEADERS 1 :status=200 content-length=11', 'DATA 1 10'],
+    ],
+    [
+      'a streamed response',
       ({ response }) => [response.begin(200, []), response.write(zeros(11)), response.end()],
       ['HEADERS 1 :status=200', 'DATA 1 10'],
     ],
   ];
-  for (const [end, expected] of ends) {
+  for (const [name, end, expected] of ends) {
     const started = start('POST', false);
     const { server, response } = started;
     end(started);
     response.begin(500, []);
     response.send(500, [], zeros(1));
-    assert.equal(response.write(zeros(100)), true);
+    assert.equal(response.write(zeros(100)), true, name);
     response.end();
     response.fail?.(13, '');
-    assert.deepEqual(server.exchange(), expected);
+    assert.deepEqual(server.exchange(), expected, name);
     if (expected.includes('DATA 1 10'))
-      assert.deepEqual(server.exchange(lastData(1, zeros(1)), windowUpdate(1, 200)), ['DATA 1 1 end']);
+      assert.deepEqual(server.exchange(lastData(1, zeros(1)), windowUpdate(1, 200)), ['DATA 1 1 end'], name);
   }
 });
 

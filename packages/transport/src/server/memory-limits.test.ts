@@ -60,15 +60,19 @@ describe('the shared memory', () => {
   });
 
   test('reserves up to twice the first limit, within 80 % of the memory', () => {
-    for (const [usedBytes, rest, expected] of [
-      [mega, mega, mega],
-      [mega, mega + 1, step],
-      [7.5 * mega, mega / 2, mega / 2],
-      [7.5 * mega, mega / 2 + 1, 0],
+    for (const [name, usedBytes, rest, expected] of [
+      ['twice the first limit', mega, mega, mega],
+      ['one byte above twice the first limit', mega, mega + 1, step],
+      ['80 % of the memory', 7.5 * mega, mega / 2, mega / 2],
+      ['one byte above 80 %', 7.5 * mega, mega / 2 + 1, 0],
     ] as const) {
       const { open } = start();
       const first = open('first', usedBytes);
-      assert.deepEqual([first.request(mega), open('second').request(rest), first.request(9)], [mega, expected, 9]);
+      assert.deepEqual(
+        [first.request(mega), open('second').request(rest), first.request(9)],
+        [mega, expected, 9],
+        name,
+      );
     }
   });
 
@@ -79,17 +83,17 @@ describe('the shared memory', () => {
   });
 
   test('gives steps to young messages within 40 %, or within 95 % beside borrowed memory', () => {
-    for (const [usedBytes, borrowedBytes, expected] of [
-      [7 * mega, 0, [step, 0]],
-      [7 * mega + 1, 0, [0, 0]],
-      [7 * mega - step, 0, [step, step]],
-      [9.5 * mega, 5 * mega, [step, 0]],
-      [9.5 * mega + 1, 5 * mega, [0, 0]],
+    for (const [name, usedBytes, borrowedBytes, expected] of [
+      ['at 40 %', 7 * mega, 0, [step, 0]],
+      ['one byte above 40 %', 7 * mega + 1, 0, [0, 0]],
+      ['one step below 40 %', 7 * mega - step, 0, [step, step]],
+      ['at 95 % beside borrowed memory', 9.5 * mega, 5 * mega, [step, 0]],
+      ['one byte above 95 % beside borrowed memory', 9.5 * mega + 1, 5 * mega, [0, 0]],
     ] as const) {
       const { open } = start();
       open('reserved', usedBytes).request(3 * mega);
       open('proxy').borrow(borrowedBytes);
-      assert.deepEqual([open('a').request(mega), open('b').request(mega)], expected);
+      assert.deepEqual([open('a').request(mega), open('b').request(mega)], expected, name);
     }
   });
 
@@ -148,20 +152,20 @@ describe('the shared memory', () => {
   });
 
   test('disconnects the largest clients after two checks above its limit, or at once a quarter above it', () => {
-    for (const [bytes, delayMs] of [
-      [10 * mega, undefined],
-      [10 * mega + 1, 200],
-      [12.5 * mega, 200],
-      [12.5 * mega + 1, 0],
+    for (const [name, bytes, delayMs] of [
+      ['at the limit', 10 * mega, undefined],
+      ['one byte above the limit', 10 * mega + 1, 200],
+      ['a quarter above the limit', 12.5 * mega, 200],
+      ['more than a quarter above the limit', 12.5 * mega + 1, 0],
     ] as const) {
       const { open, after, clock } = start();
       const others = [open('a', 3 * mega), open('b', 3 * mega)];
       const largest = open('largest', bytes - 6 * mega);
-      if (delayMs !== 0) assert.deepEqual(after((delayMs ?? 1000) - 1), []);
-      assert.deepEqual(after(1), delayMs === undefined ? [] : ['report largest', 'disconnect largest']);
+      if (delayMs !== 0) assert.deepEqual(after((delayMs ?? 1000) - 1), [], name);
+      assert.deepEqual(after(1), delayMs === undefined ? [] : ['report largest', 'disconnect largest'], name);
       others[0]?.set(11 * mega);
       for (const account of [largest, ...others]) account.close();
-      assert.equal(clock.timerCount, 0);
+      assert.equal(clock.timerCount, 0, name);
     }
   });
 

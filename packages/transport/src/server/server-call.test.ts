@@ -55,21 +55,30 @@ function startGzip(settings: GrpcServerSettings, ...frames: Uint8Array[]) {
 }
 
 test('an invalid request fails with the status of grpc-go, and a message of exactly the limit passes', () => {
-  const cases: [Uint8Array, number, string][] = [
-    [message(zeros(31)), 8, 'grpc: received message larger than max (31 vs. 30)'],
-    [textMessage('a', 2), 13, 'grpc: received unexpected payload format'],
-    [textMessage('too-large', 1), 8, 'grpc: received message after decompression larger than max 30'],
-    [textMessage('corrupt', 1), 13, 'grpc: failed to decompress the received message'],
-    [textMessage('abc').subarray(0, 7), 13, 'unexpected EOF'],
-    [zeros(4), 13, 'unexpected EOF'],
+  const cases: [string, Uint8Array, number, string][] = [
+    ['a message above the limit', message(zeros(31)), 8, 'grpc: received message larger than max (31 vs. 30)'],
+    ['an unknown payload format', textMessage('a', 2), 13, 'grpc: received unexpected payload format'],
+    [
+      'above the limit after decompression',
+      textMessage('too-large', 1),
+      8,
+      'grpc: received message after decompression larger than max 30',
+    ],
+    ['corrupt compressed data', textMessage('corrupt', 1), 13, 'grpc: failed to decompress the received message'],
+    ['an incomplete message', textMessage('abc').subarray(0, 7), 13, 'unexpected EOF'],
+    ['an incomplete prefix', zeros(4), 13, 'unexpected EOF'],
   ];
   for (const method of ['Hold', 'Watch']) {
     const send = (head: Uint8Array, bytes: Uint8Array) =>
       new RecordedServer({ gunzip, limits: { messageBytesMax: 30 } }).begin().exchange(head, lastData(1, bytes));
     const notified = method === 'Watch' ? ['Watch cancel'] : [];
-    for (const [bytes, code, text] of cases) {
+    for (const [name, bytes, code, text] of cases) {
       const refusals = code === 8 ? ['refusal request-size'] : [];
-      assert.deepEqual(send(openGzip(method), bytes), [...refusals, ...notified, status(code, text)]);
+      assert.deepEqual(
+        send(openGzip(method), bytes),
+        [...refusals, ...notified, status(code, text)],
+        `${method}: ${name}`,
+      );
     }
     assert.deepEqual(send(openCall(1, `/t.T/${method}`), textMessage('30', 1)), [
       ...notified,
@@ -107,16 +116,16 @@ describe('a unary call', () => {
       'Hold cancel',
       status(8, 'grpc: trying to send message larger than max (2147483648 vs. 2147483647)'),
     ];
-    const ends: [(call: UnaryCall, server: RecordedServer) => unknown, string[]][] = [
-      [(call) => call.reply(zeros(9), 3, 5), ok],
-      [(call) => call.replyChunks([zeros(1), zeros(1)]), ok],
-      [(call) => call.fail(5, 'gone'), [status(5, 'gone')]],
-      [(call) => call.fail(0, 'no response'), [status(2, 'no response')]],
-      [(call) => call.replyChunks([huge]), tooLong],
-      [(call) => call.replySource?.(new CountedSource(2 ** 31)), tooLong],
-      [(_, server) => server.feed(cancel(1)), ['Hold cancel']],
+    const ends: [name: string, (call: UnaryCall, server: RecordedServer) => unknown, string[]][] = [
+      ['reply', (call) => call.reply(zeros(9), 3, 5), ok],
+      ['replyChunks', (call) => call.replyChunks([zeros(1), zeros(1)]), ok],
+      ['fail', (call) => call.fail(5, 'gone'), [status(5, 'gone')]],
+      ['fail with the status OK', (call) => call.fail(0, 'no response'), [status(2, 'no response')]],
+      ['chunks above the limit', (call) => call.replyChunks([huge]), tooLong],
+      ['a source above the limit', (call) => call.replySource?.(new CountedSource(2 ** 31)), tooLong],
+      ['a cancellation', (_, server) => server.feed(cancel(1)), ['Hold cancel']],
     ];
-    for (const [end, expected] of ends) {
+    for (const [name, end, expected] of ends) {
       const server = start();
       const { held } = server;
       end(held, server);
@@ -125,11 +134,15 @@ describe('a unary call', () => {
       held.replyChunks([zeros(1)]);
       held.fail(3, 'again');
       held.budget?.reserve(100);
-      assert.deepEqual([held.replySource?.(source), source.closes, server.server.responseMemory.bytes], [true, 1, 0]);
-      assert.deepEqual(server.exchange(), expected);
+      assert.deepEqual(
+        [held.replySource?.(source), source.closes, server.server.responseMemory.bytes],
+        [true, 1, 0],
+        name,
+      );
+      assert.deepEqual(server.exchange(), expected, name);
       let isNotified = false;
       held.onCancel(() => (isNotified = true));
-      assert.deepEqual([held.cancelled, isNotified], Array(2).fill(expected.includes('Hold cancel')));
+      assert.deepEqual([held.cancelled, isNotified], Array(2).fill(expected.includes('Hold cancel')), name);
     }
   });
 

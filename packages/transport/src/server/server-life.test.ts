@@ -173,11 +173,11 @@ test('after an announced flush, output waits for that flush, and later output is
 });
 
 test('the slowest reader is disconnected only if the streams exceed four times their share', () => {
-  for (const [queued, bytesMin, isDisconnected] of [
-    [30, 1, false],
-    [31, 32, false],
-    [31, 31, true],
-    [31, 1, true],
+  for (const [name, queued, bytesMin, isDisconnected] of [
+    ['exactly four times the share', 30, 1, false],
+    ['a reader below bytesMin', 31, 32, false],
+    ['a reader at bytesMin', 31, 31, true],
+    ['one byte above four times the share', 31, 1, true],
   ] as const) {
     const server = new RecordedServer({ allStreamBytesMax: 10 }).begin(noWindow, watch(1));
     const other = server.addClient(noWindow);
@@ -188,8 +188,8 @@ test('the slowest reader is disconnected only if the streams exceed four times t
     server.server.disconnectSlowestReader(bytesMin);
     const goaway = 'GOAWAY 1 enhanceYourCalm the memory for clients is used up';
     const expected = isDisconnected ? ['refusal unread-responses', 'Watch cancel', goaway, 'ended'] : [];
-    assert.deepEqual([server.exchange(), other.stream.closed], [expected, false]);
-    assert.equal(server.server.lacksStreamMemory, !isDisconnected);
+    assert.deepEqual([server.exchange(), other.stream.closed], [expected, false], name);
+    assert.equal(server.server.lacksStreamMemory, !isDisconnected, name);
   }
 });
 

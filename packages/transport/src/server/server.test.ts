@@ -57,14 +57,19 @@ describe('the server', () => {
   });
 
   test('sends header blocks that decode with the default table and without a table', () => {
-    for (const settings of [[], [1, 0], [1, 100]]) {
+    for (const [name, settings] of [
+      ['the default table', []],
+      ['no table', [1, 0]],
+      ['a table of 100 bytes', [1, 100]],
+    ] as const) {
       const harness = ServerHarness.start({}, settings);
       for (const id of [1, 3, 5]) {
         harness.feed(unaryRequest(id, '/t.T/Echo'));
-        assert.deepEqual(harness.headers(), [
-          { ':status': '200', 'content-type': 'application/grpc' },
-          { 'grpc-status': '0' },
-        ]);
+        assert.deepEqual(
+          harness.headers(),
+          [{ ':status': '200', 'content-type': 'application/grpc' }, { 'grpc-status': '0' }],
+          name,
+        );
       }
     }
   });
@@ -229,10 +234,10 @@ describe('streams', () => {
     const tooLarge = message(new Uint8Array(11));
     const badPrefix = Uint8Array.of(7, 0, 0, 0, 0);
     const cutShort = tooLarge.subarray(0, 3);
-    for (const [bytes, ends] of [
-      [tooLarge, false],
-      [badPrefix, false],
-      [cutShort, true],
+    for (const [name, bytes, ends] of [
+      ['a message above the limit', tooLarge, false],
+      ['an invalid prefix', badPrefix, false],
+      ['an incomplete prefix', cutShort, true],
     ] as const) {
       const harness = ServerHarness.start({ limits: { messageBytesMax: 10 } });
       let notified = 0;
@@ -242,7 +247,7 @@ describe('streams', () => {
       });
       harness.feed(openCall(1, '/t.T/Talk'));
       harness.feed(frame(FrameType.data, ends ? FrameFlag.endStream : 0, 1, bytes));
-      assert.equal(notified, 1);
+      assert.equal(notified, 1, name);
     }
   });
 

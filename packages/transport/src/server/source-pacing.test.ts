@@ -30,17 +30,17 @@ function start(settings: GrpcServerSettings, count: number, window = 1 << 30, pe
 }
 
 test('a write has a quarter of the free memory, between 15 KiB and 1 MiB', () => {
-  for (const [allStreamBytesMax, expected] of [
-    [kibi, 15 * kibi],
-    [400 * kibi, 100 * kibi],
-    [8192 * kibi, 1024 * kibi],
+  for (const [name, allStreamBytesMax, expected] of [
+    ['the lower bound', kibi, 15 * kibi],
+    ['a quarter of the memory', 400 * kibi, 100 * kibi],
+    ['the upper bound', 8192 * kibi, 1024 * kibi],
   ] as const) {
     const { server, progress } = start({ allStreamBytesMax, limits: { outputBytesMax: 1 << 24 } }, 1);
-    assert.deepEqual(progress(), [expected]);
+    assert.deepEqual(progress(), [expected], name);
     // The first write contains only the headers.
     server.stream.finishWrite();
     server.clock.settle();
-    assert.deepEqual(progress(), [2 * expected]);
+    assert.deepEqual(progress(), [2 * expected], name);
   }
 });
 

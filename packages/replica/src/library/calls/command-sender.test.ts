@@ -62,17 +62,17 @@ function setUp() {
 
 test('a member with a complete log and a leader opens its session once, and repeats that after a pause', () => {
   const { sender, cluster, loop, guard, openings, clock } = setUp();
-  for (const [object, obstacle] of [
-    [loop, { leader: 0n }],
-    [guard, { isComplete: false }],
-    [cluster, { membership: new Membership([]) }],
+  for (const [name, object, obstacle] of [
+    ['no leader', loop, { leader: 0n }],
+    ['an incomplete log', guard, { isComplete: false }],
+    ['no membership', cluster, { membership: new Membership([]) }],
   ] as const) {
     const before = { ...object };
     Object.assign(object, obstacle);
     sender.update();
     Object.assign(object, before);
+    assert.equal(openings.length, 0, name);
   }
-  assert.equal(openings.length, 0);
   sender.update();
   sender.update();
   const { nonce } = openings[0] as OpenSession;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { double } from '@quorate/base/testing';
 import type { PendingRead } from '../../loop/outcomes.ts';
 import { parseJson } from '../format/items.ts';
 import { type Member, Membership } from '../state/membership.ts';
@@ -26,14 +27,17 @@ function setUp(members = [1, 2, 3].map((id) => memberOf(id))) {
     canLead: (id: bigint) => !restoring.has(id),
     successorsAmong: (ids: bigint[]) => ids.filter((id) => id !== 1n && !restoring.has(id)),
     linearizableRead: (read: PendingRead<string>) => read.readable(),
-    transferLeadership: (id: bigint) => steps.push(`transfer ${id}`),
+    transferLeadership(id: bigint) {
+      steps.push(`transfer ${id}`);
+      return true;
+    },
     proposeConfChange({ context }: { context: Uint8Array }) {
       const { id, stage } = parseJson<Member>(context);
       steps.push(`${stage} ${id}`);
       return () => steps.push('cancel');
     },
   };
-  const deps = { loop, state: { cluster }, describe: () => descriptionOf(1) } as unknown as MembershipCallsDeps;
+  const deps = double<MembershipCallsDeps>({ loop, state: { cluster }, describe: () => descriptionOf(1) });
   const changes = new MembershipCalls(setup.context, deps);
   const calls = new Calls(setup.clock, () => '');
   const begin = async (run: (call: Call<void>) => void) => {
@@ -92,47 +96,71 @@ test('impossible changes are refused, and changes that are made already end at o
   respond(4, descriptionOf(4, { id: '9' }));
   respond(5, descriptionOf(5, { url: urlOf(9) }));
   respond(6, descriptionOf(6, { instance: 'other' }));
-  const cases: [(call: Call<void>) => void, RegExp][] = [
-    [(call) => changes.add(call, memberOf(1), false), /^done/],
-    [(call) => changes.add(call, memberOf(2), true), /^done/],
-    [(call) => changes.add(call, memberOf(1), true), /membership: node 1 is a voter/],
-    [(call) => changes.add(call, memberOf(3), false), /membership: node 3 was removed/],
-    [(call) => changes.add(call, { id: '2', url: urlOf(9) }, false), /membership: node 2 has the URL/],
-    [(call) => changes.add(call, { id: '9', url: urlOf(2) }, false), /membership: .* is the URL of node 2/],
-    [(call) => changes.add(call, memberOf(4), false), /membership: .* has the id 9/],
-    [(call) => changes.add(call, memberOf(5), false), /membership: .* has the id 5 and the URL http:..node-9/],
-    [(call) => changes.add(call, memberOf(6), false), /membership: node 6 belongs to another cluster/],
-    [(call) => changes.remove(call, '3'), /^done/],
-    [(call) => changes.remove(call, '9'), /membership: node 9 is not a member/],
-    [(call) => changes.remove(call, '1'), /membership: node 1 is the last voter/],
-    [(call) => changes.transferLeadership(call, '2'), /membership: node 2 is not a voter/],
-    [(call) => changes.transferLeadership(call, '9'), /membership: node 9 is not a voter/],
+  const cases: [name: string, (call: Call<void>) => void, RegExp][] = [
+    ['adds a voter again', (call) => changes.add(call, memberOf(1), false), /^done/],
+    ['adds a learner again', (call) => changes.add(call, memberOf(2), true), /^done/],
+    ['adds a voter as a learner', (call) => changes.add(call, memberOf(1), true), /membership: node 1 is a voter/],
+    ['adds a removed node', (call) => changes.add(call, memberOf(3), false), /membership: node 3 was removed/],
+    [
+      'adds a member with another URL',
+      (call) => changes.add(call, { id: '2', url: urlOf(9) }, false),
+      /membership: node 2 has the URL/,
+    ],
+    [
+      'adds the URL of another member',
+      (call) => changes.add(call, { id: '9', url: urlOf(2) }, false),
+      /membership: .* is the URL of node 2/,
+    ],
+    [
+      'adds a node that reports another id',
+      (call) => changes.add(call, memberOf(4), false),
+      /membership: .* has the id 9/,
+    ],
+    [
+      'adds a node that reports another URL',
+      (call) => changes.add(call, memberOf(5), false),
+      /membership: .* has the id 5 and the URL http:..node-9/,
+    ],
+    [
+      'adds a node of another cluster',
+      (call) => changes.add(call, memberOf(6), false),
+      /membership: node 6 belongs to another cluster/,
+    ],
+    ['removes a removed node', (call) => changes.remove(call, '3'), /^done/],
+    ['removes an unknown node', (call) => changes.remove(call, '9'), /membership: node 9 is not a member/],
+    ['removes the last voter', (call) => changes.remove(call, '1'), /membership: node 1 is the last voter/],
+    ['transfers to a learner', (call) => changes.transferLeadership(call, '2'), /membership: node 2 is not a voter/],
+    [
+      'transfers to an unknown node',
+      (call) => changes.transferLeadership(call, '9'),
+      /membership: node 9 is not a voter/,
+    ],
   ];
-  for (const [run, expected] of cases) assert.match((await begin(run)).outcome, expected);
+  for (const [name, run, expected] of cases) assert.match((await begin(run)).outcome, expected, name);
   assert.deepEqual(await stepsAfter(3), []);
 });
 
 test('a removal keeps a connected majority, and moves the leadership away first', async () => {
-  const cases: [id: string, down: bigint[], restoring: bigint[], steps: string[], waitsFor?: RegExp][] = [
-    ['3', [], [], ['removed 3']],
-    ['3', [3n], [], ['removed 3']],
-    ['1', [3n], [], [], /would be no majority/],
-    ['4', [2n, 3n], [], ['removed 4']],
-    ['2', [], [], ['transfer 1']],
-    ['2', [], [1n], ['transfer 3']],
-    ['2', [], [1n, 3n], [], /restore a snapshot/],
+  const cases: [name: string, id: string, down: bigint[], restoring: bigint[], steps: string[], waitsFor?: RegExp][] = [
+    ['a connected follower', '3', [], [], ['removed 3']],
+    ['a follower that is down', '3', [3n], [], ['removed 3']],
+    ['a voter that the majority needs', '1', [3n], [], [], /would be no majority/],
+    ['a learner while the majority is down', '4', [2n, 3n], [], ['removed 4']],
+    ['the leader', '2', [], [], ['transfer 1']],
+    ['the leader while this node restores a snapshot', '2', [], [1n], ['transfer 3']],
+    ['the leader while both followers restore a snapshot', '2', [], [1n, 3n], [], /restore a snapshot/],
   ];
-  for (const [id, downIds, restoringIds, steps, waitsFor = /^$/] of cases) {
+  for (const [name, id, downIds, restoringIds, steps, waitsFor = /^$/] of cases) {
     const members = [...[1, 2, 3].map((each) => memberOf(each)), memberOf(4, 'learner')];
     const { changes, begin, stepsAfter, down, restoring, loop, apply } = setUp(members);
     for (const each of downIds) down.add(each);
     for (const each of restoringIds) restoring.add(each);
     loop.isRestoring = restoring.has(1n);
     const call = await begin((each) => changes.remove(each, id));
-    assert.deepEqual([await stepsAfter(0), call.mayBeApplied, call.outcome], [steps, steps.length > 0, 'waits']);
-    assert.match(call.waitsFor ?? '', waitsFor);
+    assert.deepEqual([await stepsAfter(0), call.mayBeApplied, call.outcome], [steps, steps.length > 0, 'waits'], name);
+    assert.match(call.waitsFor ?? '', waitsFor, name);
     await apply(memberOf(id, 'removed'));
-    assert.equal(call.outcome, 'done');
+    assert.equal(call.outcome, 'done', name);
   }
   const { changes, begin, stepsAfter } = setUp([memberOf(1), memberOf(2)]);
   await begin((call) => changes.remove(call, '1'));
@@ -220,7 +248,7 @@ test('a read before a change is repeated after a timeout, but not under overload
     const { changes, begin, loop } = setUp();
     let reads = 0;
     loop.linearizableRead = (read) => (++reads === 1 ? read.failed(failure) : read.readable());
-    assert.match((await begin((call) => changes.transferLeadership(call, '2'))).outcome, outcome);
-    assert.equal(reads, attempts);
+    assert.match((await begin((call) => changes.transferLeadership(call, '2'))).outcome, outcome, failure);
+    assert.equal(reads, attempts, failure);
   }
 });

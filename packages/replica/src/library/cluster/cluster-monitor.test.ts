@@ -28,19 +28,29 @@ async function startBeside(own: Partial<Description>, ...others: Partial<Descrip
 }
 
 test('a start warns of peers that do not fit the members, and refuses another URL', () => {
-  const cases: [number[], Partial<ReplicaOptions>, RegExp][] = [
-    [[1, 2, 3], {}, /^$/],
-    [[1, 2, 3, 4], { peers: peersOf(1, 2) }, /^$/],
-    [[1], { peers: peersOf(1) }, /^$/],
-    [[1, 2], { peers: peersOf(1) }, /^peers has none of the other members.*\["2"\]}$/],
-    [[1, 2], {}, /^some peers are not known as members.*\["3"\]}$/],
-    [[1, 4], { join: true }, /^some peers are not known as members.*\["2","3"\]}$/],
-    [[], {}, /^$/],
+  const cases: [string, number[], Partial<ReplicaOptions>, RegExp][] = [
+    ['the same peers and members', [1, 2, 3], {}, /^$/],
+    ['peers that are some of the members', [1, 2, 3, 4], { peers: peersOf(1, 2) }, /^$/],
+    ['a single member', [1], { peers: peersOf(1) }, /^$/],
+    [
+      'no other member among the peers',
+      [1, 2],
+      { peers: peersOf(1) },
+      /^peers has none of the other members.*\["2"\]}$/,
+    ],
+    ['a peer that is no member', [1, 2], {}, /^some peers are not known as members.*\["3"\]}$/],
+    [
+      'unknown peers of a node that joins',
+      [1, 4],
+      { join: true },
+      /^some peers are not known as members.*\["2","3"\]}$/,
+    ],
+    ['no members yet', [], {}, /^$/],
   ];
-  for (const [ids, options, expected] of cases) {
+  for (const [name, ids, options, expected] of cases) {
     const { monitor, problems } = setUp({ members: ids.map((id) => memberOf(id)) }, options);
     monitor.checkOptions();
-    assert.match(problems.join(), expected);
+    assert.match(problems.join(), expected, name);
   }
   const { monitor } = setUp({}, { peers: { ...peersOf(1, 2), 3: urlOf(9) } });
   assert.throws(() => monitor.checkOptions(), { code: 'replica/other-cluster', message: /node 3 has the URL/ });
@@ -49,21 +59,36 @@ test('a start warns of peers that do not fit the members, and refuses another UR
 test('a node stops only if a majority runs another cluster, or half has another initial state', async () => {
   const other = { instance: 'other' };
   const founder = (initial: number, clusterId = '77') => ({ instance: undefined, initial, clusterId });
-  const cases: [Partial<Description>, Partial<Description>[], RegExp][] = [
-    [{}, [{}, {}], /^runs/],
-    [{}, [other, {}], /^runs/],
-    [{}, [other, other], /^replica.other-cluster: .data belongs to another cluster than the nodes 2, 3/],
-    [{}, [{ clusterId: '8' }, other], /another cluster than/],
-    [{}, [founder(1, '8'), other], /^runs/],
-    [{ instance: undefined }, [other, other], /^runs/],
-    [founder(1), [founder(2), founder(1)], /^runs/],
-    [founder(1), [founder(2), {}], /^runs/],
-    [founder(1), [founder(2), founder(2, '8')], /^runs/],
-    [{}, [founder(2), founder(2)], /^runs/],
-    [founder(1), [founder(2), founder(3)], /another initial state than that of node 2, 3.*add the others.*join: true/],
-    [{ ...founder(1), members: [1, 2, 3, 4].map((id) => memberOf(id)) }, [founder(2), founder(2)], /initial state/],
+  const cases: [string, Partial<Description>, Partial<Description>[], RegExp][] = [
+    ['all nodes run the same cluster', {}, [{}, {}], /^runs/],
+    ['one node runs another instance', {}, [other, {}], /^runs/],
+    [
+      'a majority runs another instance',
+      {},
+      [other, other],
+      /^replica.other-cluster: .data belongs to another cluster than the nodes 2, 3/,
+    ],
+    ['a majority has another cluster id or instance', {}, [{ clusterId: '8' }, other], /another cluster than/],
+    ['one of two foreign nodes does not run yet', {}, [founder(1, '8'), other], /^runs/],
+    ['this node has no instance yet', { instance: undefined }, [other, other], /^runs/],
+    ['one founder has another initial state', founder(1), [founder(2), founder(1)], /^runs/],
+    ['one founder differs, and the other node runs', founder(1), [founder(2), {}], /^runs/],
+    ['one of two different founders has another cluster id', founder(1), [founder(2), founder(2, '8')], /^runs/],
+    ['this node runs, and the founders differ', {}, [founder(2), founder(2)], /^runs/],
+    [
+      'both other founders have another initial state',
+      founder(1),
+      [founder(2), founder(3)],
+      /another initial state than that of node 2, 3.*add the others.*join: true/,
+    ],
+    [
+      'half of four founders have another initial state',
+      { ...founder(1), members: [1, 2, 3, 4].map((id) => memberOf(id)) },
+      [founder(2), founder(2)],
+      /initial state/,
+    ],
   ];
-  for (const [own, others, expected] of cases) assert.match(await startBeside(own, ...others), expected);
+  for (const [name, own, others, expected] of cases) assert.match(await startBeside(own, ...others), expected, name);
 });
 
 test('the advice for two clusters discards no side that has commands', async () => {

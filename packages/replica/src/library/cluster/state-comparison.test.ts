@@ -142,32 +142,32 @@ test('responses about an earlier digest decide nothing', async () => {
 test('a leader raises the version to the lowest one among all members, including learners', async () => {
   const members = [memberOf(1), memberOf(2), memberOf(3, 'learner'), memberOf(4, 'removed')];
   const options = { machine: { ...methods, version: 3 } };
-  const cases: [Partial<Description> | undefined, string | undefined][] = [
-    [{ version: 4 }, '3'],
-    [{ version: 2 }, '2'],
-    [{ version: 1 }, undefined],
-    [{}, undefined],
-    [undefined, undefined],
-    [{ version: 3, id: '9' }, undefined],
-    [{ version: 3, instance: 'other' }, undefined],
+  const cases: [string, Partial<Description> | undefined, string | undefined][] = [
+    ['a learner with a higher version', { version: 4 }, '3'],
+    ['a learner with the lowest version', { version: 2 }, '2'],
+    ['a learner at version 1', { version: 1 }, undefined],
+    ['a learner without a version', {}, undefined],
+    ['a learner that does not respond', undefined, undefined],
+    ['a response with another id', { version: 3, id: '9' }, undefined],
+    ['a response of another cluster', { version: 3, instance: 'other' }, undefined],
   ];
-  for (const [learner, expected] of cases) {
+  for (const [name, learner, expected] of cases) {
     const { context, deps, respond, proposed } = setUp(options, members);
     respond(2, descriptionOf(2, { version: 4 }));
     if (learner !== undefined) respond(3, descriptionOf(3, learner));
     await new VersionUpgrade(context, deps).check();
-    assert.deepEqual(proposed, expected === undefined ? [] : [[4, expected.charCodeAt(0)]]);
+    assert.deepEqual(proposed, expected === undefined ? [] : [[4, expected.charCodeAt(0)]], name);
   }
-  for (const [isLeader, changes] of [
-    [false, {}],
-    [true, { instance: undefined }],
-    [true, { version: 3 }],
+  for (const [name, isLeader, changes] of [
+    ['a follower', false, {}],
+    ['a cluster without an instance', true, { instance: undefined }],
+    ['a cluster at the version of the leader', true, { version: 3 }],
   ] as const) {
     const { context, deps, loop, state, asked } = setUp(options);
     loop.isLeader = isLeader;
     Object.assign(state.cluster, changes);
     await new VersionUpgrade(context, deps).check();
-    assert.deepEqual(asked, []);
+    assert.deepEqual(asked, [], name);
   }
 });
 

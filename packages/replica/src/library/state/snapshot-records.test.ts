@@ -79,8 +79,9 @@ class Accounts extends StoredList {
     return 0;
   }
 
-  override snapshot(): never {
-    return this.recordsOf(this.items) as never;
+  override snapshot(): unknown[] {
+    // @ts-expect-error A machine may return an iterator, but the type of StoredList allows only an array.
+    return this.recordsOf(this.items);
   }
 
   override async restore(records: unknown): Promise<void> {

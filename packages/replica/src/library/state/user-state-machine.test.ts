@@ -183,19 +183,19 @@ test('a promise from apply and an error of the codec stop the node at that comma
 test('a machine keeps its stored state only if that continues the snapshot of the same cluster', async () => {
   const log = [...beginning, batch(1, 'a'), comparison, batch(2, 'bc')];
   const ours = { position: 2, instance: 'ours' };
-  for (const [stored, snapshot, keepsState] of [
-    [ours, {}, true],
-    [ours, ours, true],
-    [ours, { ...ours, position: 3 }, false],
-    [ours, { instance: 'other' }, false],
-    [{ ...ours, position: 0 }, {}, false],
-    [{ ...ours, instance: 'recovery' }, { instance: 'recovery' }, false],
+  for (const [name, stored, snapshot, keepsState] of [
+    ['an empty snapshot', ours, {}, true],
+    ['a snapshot at the same position', ours, ours, true],
+    ['a newer snapshot', ours, { ...ours, position: 3 }, false],
+    ['a snapshot of another cluster', ours, { instance: 'other' }, false],
+    ['a machine at position 0', { ...ours, position: 0 }, {}, false],
+    ['an unfinished recovery', { ...ours, instance: 'recovery' }, { instance: 'recovery' }, false],
   ] as const) {
     const machine = new DurableList();
     machine.restore([], stored);
     const { load, state } = await setUp({ machine }, Object.assign(new ClusterState(), snapshot));
     await load(log);
-    assert.deepEqual([machine.calls.restore === 1, state.initialDigest === undefined], [keepsState, keepsState]);
+    assert.deepEqual([machine.calls.restore === 1, state.initialDigest === undefined], [keepsState, keepsState], name);
   }
   const machine = new DurableList();
   machine.restore(['a', 'b'], ours);
@@ -213,8 +213,9 @@ test('a machine keeps its stored state only if that continues the snapshot of th
 
 test('a stored position of a wrong form is an error of the machine', () => {
   for (const stored of [undefined, { position: -1, instance: '' }, { position: 0.5, instance: '' }, { position: 0 }]) {
-    const machine = Object.assign(new StoredList(), { storedPosition: () => stored as never });
-    assert.throws(() => storedPositionOf(machine), { code: 'replica/machine' });
+    const machine = Object.assign(new StoredList(), { storedPosition: () => stored });
+    // @ts-expect-error The position has a wrong form on purpose.
+    assert.throws(() => storedPositionOf(machine), { code: 'replica/machine' }, JSON.stringify({ stored }));
   }
 });
 
