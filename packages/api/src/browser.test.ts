@@ -23,9 +23,13 @@ test('text is encoded and decoded in the same way without Buffer', () => {
     assert.deepEqual(Buffer.from(target.subarray(1)), expected);
     assert.equal(utf8.decodeUtf8(target, 1, target.length), expected.toString());
   }
-  for (const broken of [[0xff], [0x61, 0xc3], [0xed, 0xa0, 0x80]]) {
-    assert.equal(utf8.decodeUtf8(Uint8Array.from(broken), 0, broken.length), undefined);
-    assert.ok(utf8.decodeUtf8Lossy(Uint8Array.from(broken), 0, broken.length).includes('\ufffd'));
+  for (const [name, broken] of [
+    ['a byte that UTF-8 never uses', [0xff]],
+    ['a truncated sequence', [0x61, 0xc3]],
+    ['a surrogate', [0xed, 0xa0, 0x80]],
+  ] as const) {
+    assert.equal(utf8.decodeUtf8(Uint8Array.from(broken), 0, broken.length), undefined, name);
+    assert.ok(utf8.decodeUtf8Lossy(Uint8Array.from(broken), 0, broken.length).includes('\ufffd'), name);
   }
 });
 

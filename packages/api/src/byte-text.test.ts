@@ -22,14 +22,14 @@ test('any bytes survive their conversion to text, and UTF-8 gives the usual text
 
 test('names and passwords keep their bytes in the auth messages and in the header of an entry', () => {
   const cases = [
-    [etcdserverpb.AuthenticateRequest, '0a026afc1201ff'],
-    [etcdserverpb.AuthUserGrantRoleRequest, '0a01fc1201fd'],
-    [etcdserverpb.AuthUserListResponse, '1201fc1201fd'],
-    [etcdserverpb.RequestHeader, '1201fc'],
-    [authpb.User, '1a01fc'],
+    ['a name and a password', etcdserverpb.AuthenticateRequest, '0a026afc1201ff'],
+    ['a user and a role', etcdserverpb.AuthUserGrantRoleRequest, '0a01fc1201fd'],
+    ['a list of users', etcdserverpb.AuthUserListResponse, '1201fc1201fd'],
+    ['the user in a header', etcdserverpb.RequestHeader, '1201fc'],
+    ['a role of a user', authpb.User, '1a01fc'],
   ] as const;
-  for (const [codec, hex] of cases) {
+  for (const [name, codec, hex] of cases) {
     const { decode, encode } = codec as AnyMessageCodec;
-    assert.equal(Buffer.from(encode(decode(Buffer.from(hex, 'hex')))).toString('hex'), hex);
+    assert.equal(Buffer.from(encode(decode(Buffer.from(hex, 'hex')))).toString('hex'), hex, name);
   }
 });

@@ -194,7 +194,7 @@ test('the error for a wrong value names the field, the value and the expected ty
     ],
     [PutRequest, '"a"', 'PutRequest: "a" must be an object'],
   ] as const) {
-    assert.throws(() => read(type as AnyMessageCodec, text), { message: `etcdserverpb.${message}` });
+    assert.throws(() => read(type as AnyMessageCodec, text), { message: `etcdserverpb.${message}` }, text);
   }
   assert.throws(() => read(PutRequest as AnyMessageCodec, '{\n  "key": "YQ==",\n}'), {
     message: 'unexpected "}" at line 3, column 1 of the JSON input',

@@ -27,6 +27,6 @@ test('the reports of a member keep their released wording, and each reader recog
   ];
   for (const [written, released, readers] of cases) {
     const recognizing = [reportsWriteRate, reportsMemberProblem, reportsFullDisk].filter((reads) => reads(released));
-    assert.deepEqual([written, recognizing], [released, readers]);
+    assert.deepEqual([written, recognizing], [released, readers], released);
   }
 });

@@ -36,8 +36,8 @@ for (let bit = 0n; bit <= 64n; bit++) {
   }
 }
 
-function fails(code: DecodeErrorCode, body: () => unknown): void {
-  assert.throws(body, (error) => error instanceof DecodeError && error.code === code);
+function fails(code: DecodeErrorCode, body: () => unknown, name: string = code): void {
+  assert.throws(body, (error) => error instanceof DecodeError && error.code === code, name);
 }
 
 test('bigint varints have the same length and bytes as the reference, and are decoded again', () => {
@@ -151,11 +151,18 @@ test('strings are encoded as UTF-8, and invalid UTF-8 is rejected', () => {
     assert.deepEqual(Buffer.from(target.subarray(1, expected.length + 1)), expected);
     assert.equal(decodeUtf8(target, 1, expected.length + 1), text);
   }
-  const broken = [[0xff], [0xc3], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0xf4, 0x90, 0x80, 0x80], [0x80]];
-  for (const bytes of broken) {
+  const broken = [
+    ['a byte that UTF-8 never uses', [0xff]],
+    ['a truncated sequence', [0xc3]],
+    ['an overlong encoding', [0xc0, 0x80]],
+    ['a surrogate', [0xed, 0xa0, 0x80]],
+    ['a code point above U+10FFFF', [0xf4, 0x90, 0x80, 0x80]],
+    ['a lone continuation byte', [0x80]],
+  ] as const;
+  for (const [name, bytes] of broken) {
     for (const padding of [0, 40]) {
       const text = [...new Array(padding).fill(0x61), ...bytes];
-      fails('invalid-utf8', () => readString(Uint8Array.of(text.length, ...text), 0, text.length + 1));
+      fails('invalid-utf8', () => readString(Uint8Array.of(text.length, ...text), 0, text.length + 1), name);
     }
   }
 });

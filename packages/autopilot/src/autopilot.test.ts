@@ -202,11 +202,11 @@ test('a status tells the state of the member, and whether the sender lacks its j
 });
 
 test('a member that cannot catch up fails only if it has entries that its leader lacks', async () => {
-  for (const [leader, hasForked, kind] of [
-    [2n, true, 'ahead'],
-    [2n, false, undefined],
-    [1n, true, undefined],
-    [0n, true, undefined],
+  for (const [name, leader, hasForked, kind] of [
+    ['a follower with entries that its leader lacks', 2n, true, 'ahead'],
+    ['a follower that only lags', 2n, false, undefined],
+    ['the leader itself', 1n, true, undefined],
+    ['a member without a leader', 0n, true, undefined],
   ] as const) {
     const raft = { leader, isLeader: leader === 1n, term: 1 };
     const fixture = follower({ member: { raft, catchUp: async () => false, hasForked: async () => hasForked } });
@@ -214,6 +214,7 @@ test('a member that cannot catch up fails only if it has entries that its leader
     assert.deepEqual(
       fixture.failures.map((error) => findDamage(error)?.kind),
       kind ? [kind] : [],
+      name,
     );
   }
 });
@@ -277,22 +278,22 @@ test('a running autopilot ends the alarms of a removed member', async () => {
 });
 
 test('a learner that cannot get its promotion serves as a learner, and one that must wait does not serve', async () => {
-  for (const [response, peerAccess, reason] of [
-    [{ kind: 'forbidden', reason: 'no token' }, 'members', /^no token$/],
-    [undefined, 'members', /without the autopilot/],
-    [{ kind: 'later', reason: 'busy' }, 'open', /need --join-token-file/],
-    [{ kind: 'later', reason: 'busy' }, 'members', undefined],
+  for (const [name, response, peerAccess, reason] of [
+    ['a leader that forbids the promotion', { kind: 'forbidden', reason: 'no token' }, 'members', /^no token$/],
+    ['a leader without the autopilot', undefined, 'members', /without the autopilot/],
+    ['an open peer port without a join token', { kind: 'later', reason: 'busy' }, 'open', /need --join-token-file/],
+    ['a busy leader', { kind: 'later', reason: 'busy' }, 'members', undefined],
   ] as const) {
     const autopilot = async () => response && encodeMessage(response);
     const fixture = new AutopilotFixture('learner', 3, 0, { peerClient: { autopilot }, options: { peerAccess } });
     fixture.hashes = [ownHash, ownHash];
     fixture.getReady();
     await fixture.advance(2.8);
-    assert.equal(fixture.isUsable, false);
+    assert.equal(fixture.isUsable, false, name);
     await fixture.advance(0.2);
     const { staysLearner } = JSON.parse(await fixture.autopilot.handle(encodeMessage({ kind: 'status' })));
-    assert.deepEqual([fixture.isUsable, staysLearner], [reason !== undefined, reason !== undefined]);
-    assert.match(String(fixture.warnings[0]?.reason), reason ?? /^undefined$/);
+    assert.deepEqual([fixture.isUsable, staysLearner], [reason !== undefined, reason !== undefined], name);
+    assert.match(String(fixture.warnings[0]?.reason), reason ?? /^undefined$/, name);
   }
 });
 

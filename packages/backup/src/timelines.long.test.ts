@@ -41,7 +41,11 @@ test('a compaction past the job begins a new timeline, and the gap is reported',
 });
 
 test('a cluster with the same id and another history never continues a timeline', async (t) => {
-  for (const keys of [['x'], ['x', 'y'], ['x', 'y', 'z']]) {
+  for (const [name, keys] of [
+    ['a lower revision', ['x']],
+    ['the same revision', ['x', 'y']],
+    ['a higher revision', ['x', 'y', 'z']],
+  ] as const) {
     const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
     const backup = await setup.start(asEtcd(first));
     await putEach(first, backup, 'a', 'b');
@@ -49,13 +53,15 @@ test('a cluster with the same id and another history never continues a timeline'
     for (const key of keys) await second.put(key, '2');
     await lengthenLog(second);
     await (await setup.start(asEtcd(second))).stop();
-    assert.match(setup.warnings.join(), /timeline ends.*restored/);
+    assert.match(setup.warnings.join(), /timeline ends.*restored/, name);
     assert.deepEqual(
       await setup.keysAt(),
       keys.map((key) => `${key}=2`),
+      name,
     );
-    assert.deepEqual(await setup.keysAt({ revision: 3, timeline: backup.status.timeline }), ['a=1', 'b=1']);
-    if (keys.length < 3) await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), { code: 'backup/choice' });
+    assert.deepEqual(await setup.keysAt({ revision: 3, timeline: backup.status.timeline }), ['a=1', 'b=1'], name);
+    if (keys.length < 3)
+      await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), { code: 'backup/choice' }, name);
   }
 });
 

@@ -57,8 +57,12 @@ test('a restore takes the users of a later snapshot that provably has those of t
   await put(client, backup);
   await backup.stop();
   assert.deepEqual(await setup.usersAt({ revision: early }), { names: ['leaver', 'root'] });
-  for (const moment of [{ revision }, { timeMs }, {}])
-    assert.deepEqual(await setup.usersAt(moment), { names: ['root'] });
+  for (const [name, moment] of [
+    ['a revision', { revision }],
+    ['a time', { timeMs }],
+    ['the latest state', {}],
+  ] as const)
+    assert.deepEqual(await setup.usersAt(moment), { names: ['root'] }, name);
   assert.deepEqual(await setup.usersGaps(), []);
 
   // The user was deleted while the cluster had this revision.

@@ -75,59 +75,70 @@ for (const [name, pages, error] of unreadable) {
 }
 
 test('the check and the opening reject a page that is used twice', async () => {
-  const cases: [Uint8Array[], number][] = [
-    [[root, branch(3, { a: 4, m: 4 }), leaf(4, 'a')], 4],
-    [[leaf(2, ['b', bucketAt(3)], ['c', bucketAt(3)]), leaf(3, 'a')], 3],
-    [twoLeaves(patched(leaf(4, 'a'), 12, 1)), 5],
-    [[leaf(2, ['b', bucketAt(3)], ['c', inlineBucket(['d', bucketAt(3)])]), leaf(3, 'a')], 3],
+  const cases: [string, Uint8Array[], number][] = [
+    ['two children of a branch', [root, branch(3, { a: 4, m: 4 }), leaf(4, 'a')], 4],
+    ['the roots of two buckets', [leaf(2, ['b', bucketAt(3)], ['c', bucketAt(3)]), leaf(3, 'a')], 3],
+    ['an overflow page that is also a leaf', twoLeaves(patched(leaf(4, 'a'), 12, 1)), 5],
+    [
+      'a root that an inline bucket also uses',
+      [leaf(2, ['b', bucketAt(3)], ['c', inlineBucket(['d', bucketAt(3)])]), leaf(3, 'a')],
+      3,
+    ],
   ];
-  for (const [pages, id] of cases) {
+  for (const [name, pages, id] of cases) {
     const disk = await diskWith(pages);
-    assert.deepEqual((await reportOf(disk)).errors, [`page ${id}: multiple references`]);
-    await assert.rejects(open(disk), { message: `page ${id}: it is used twice` });
+    assert.deepEqual((await reportOf(disk)).errors, [`page ${id}: multiple references`], name);
+    await assert.rejects(open(disk), { message: `page ${id}: it is used twice` }, name);
   }
 });
 
 test('keys out of order are an error, and such a file gets no checksums', async () => {
-  const cases: [Uint8Array[], string][] = [
-    [twoLeaves(leaf(4, 'a', 'a')), 'page 4: key 1 is not behind key 0'],
-    [twoLeaves(leaf(4, 'a', 'c', 'b')), 'page 4: key 2 is not behind key 1'],
-    [twoLeaves(leaf(4, 'a'), leaf(5, 'l', 'n')), "page 5: the first key lies before the parent's"],
+  const cases: [string, Uint8Array[], string][] = [
+    ['a repeated key', twoLeaves(leaf(4, 'a', 'a')), 'page 4: key 1 is not behind key 0'],
+    ['a descending key', twoLeaves(leaf(4, 'a', 'c', 'b')), 'page 4: key 2 is not behind key 1'],
+    [
+      'a key before the key in the parent',
+      twoLeaves(leaf(4, 'a'), leaf(5, 'l', 'n')),
+      "page 5: the first key lies before the parent's",
+    ],
   ];
-  for (const [pages, message] of cases) {
+  for (const [name, pages, message] of cases) {
     const disk = await diskWith(pages);
-    assert.deepEqual((await reportOf(disk)).errors, [message]);
-    await assert.rejects(open(disk, { checksums: true }), { ...corrupt, message });
+    assert.deepEqual((await reportOf(disk)).errors, [message], name);
+    await assert.rejects(open(disk, { checksums: true }), { ...corrupt, message }, name);
   }
 });
 
 test('check() finds keys in the wrong page or bucket', async () => {
   const deep = [root, branch(3, { a: 4, m: 5 }), branch(4, { a: 6, c: 7 }), branch(5, { m: 8, o: 9 })];
-  const cases: [Uint8Array[], string][] = [
-    [twoLeaves(leaf(4, 'a', 'm')), "page 4: the last key lies behind the next page's first"],
+  const cases: [string, Uint8Array[], string][] = [
+    ['a key of the next leaf', twoLeaves(leaf(4, 'a', 'm')), "page 4: the last key lies behind the next page's first"],
     [
+      'a key of the next branch',
       [...deep, leaf(6, 'a'), leaf(7, 'c', 'n'), leaf(8, 'm'), leaf(9, 'o')],
       "page 7: the last key lies behind the next page's first",
     ],
-    [rootWith(inlineBucket('b', 'a')), 'page 0: key 1 is not behind key 0'],
-    [[leaf(2, 'a')], 'page 2: a value among the buckets'],
+    ['an unsorted inline bucket', rootWith(inlineBucket('b', 'a')), 'page 0: key 1 is not behind key 0'],
+    ['a value in the root bucket', [leaf(2, 'a')], 'page 2: a value among the buckets'],
   ];
-  for (const [pages, error] of cases) assert.deepEqual((await reportOf(await diskWith(pages))).errors, [error]);
+  for (const [name, pages, error] of cases)
+    assert.deepEqual((await reportOf(await diskWith(pages))).errors, [error], name);
 });
 
 test('an unusual but readable tree causes only a warning, and gets checksums', async () => {
-  const cases: [Uint8Array[], string][] = [
-    [twoLeaves(leaf(4, 'b')), "page 4: the parent's key is not the first key"],
-    [twoLeaves(leaf(4)), 'page 4: an empty leaf'],
-    [[root, branch(3, { a: 4 }), leaf(4, 'a')], 'page 3: a branch with one child'],
+  const cases: [string, Uint8Array[], string][] = [
+    ['another first key than in the parent', twoLeaves(leaf(4, 'b')), "page 4: the parent's key is not the first key"],
+    ['an empty leaf', twoLeaves(leaf(4)), 'page 4: an empty leaf'],
+    ['a branch with one child', [root, branch(3, { a: 4 }), leaf(4, 'a')], 'page 3: a branch with one child'],
     [
+      'leaves at different depths',
       [...twoLeaves(branch(4, { a: 6, c: 7 })), leaf(6, 'a'), leaf(7, 'c')],
       'page 6: leaves of one bucket lie at different depths',
     ],
   ];
-  for (const [pages, warning] of cases) {
+  for (const [name, pages, warning] of cases) {
     const { errors, warnings } = await (await open(await diskWith(pages), { checksums: true })).check();
-    assert.deepEqual([errors, warnings[0]], [[], warning]);
+    assert.deepEqual([errors, warnings[0]], [[], warning], name);
   }
 });
 
@@ -142,14 +153,14 @@ test('check() compares the stored list of free pages with the tree', async () =>
 });
 
 test('the opening rejects a damaged list of free pages', async () => {
-  const cases: [Uint8Array, RegExp][] = [
-    [patched(freelist(3), 0, 4), /not a list/],
-    [leaf(3), /not a list/],
-    [patched(freelist(3), 12, 1), /ends behind the last page/],
-    [patched(freelist(3), 10, 127), /127 free pages does not fit/],
+  const cases: [string, Uint8Array, RegExp][] = [
+    ['a wrong page id', patched(freelist(3), 0, 4), /not a list/],
+    ['a leaf in place of the list', leaf(3), /not a list/],
+    ['an overflow past the end of the file', patched(freelist(3), 12, 1), /ends behind the last page/],
+    ['a count that is too high for the page', patched(freelist(3), 10, 127), /127 free pages does not fit/],
   ];
-  for (const [list, message] of cases)
-    await assert.rejects(open(await diskWith([leaf(2), list], { freelistId: 3 })), { ...corrupt, message });
+  for (const [name, list, message] of cases)
+    await assert.rejects(open(await diskWith([leaf(2), list], { freelistId: 3 })), { ...corrupt, message }, name);
 });
 
 test('checksums find the pages that a stored list has lost, and damage to the list', async () => {

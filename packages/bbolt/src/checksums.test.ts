@@ -317,15 +317,15 @@ test('kept commits move on with the time, count as free space, and give way at t
 });
 
 test('slots extend the last run only if they follow it directly', () => {
-  for (const [id, expected] of [
-    [13, [2, 1, 10, 5]],
-    [14, [2, 1, 10, 3, 14, 2]],
-    [8, [2, 1, 10, 3, 8, 2]],
-    [3, [2, 1, 10, 3, 3, 2]],
+  for (const [name, id, expected] of [
+    ['directly after the last run', 13, [2, 1, 10, 5]],
+    ['after a gap', 14, [2, 1, 10, 3, 14, 2]],
+    ['directly before the last run', 8, [2, 1, 10, 3, 8, 2]],
+    ['directly after an earlier run', 3, [2, 1, 10, 3, 3, 2]],
   ] as const) {
     const runs = [2, 1, 10, 3];
     appendRun(runs, id, 2);
-    assert.deepEqual(runs, expected);
+    assert.deepEqual(runs, expected, name);
   }
 });
 

@@ -237,10 +237,11 @@ test('an image has zeros in place of free pages, and opens with all its content'
     assert.deepEqual(
       [Buffer.from(await disk.readFile('/db')).includes('secret'), image.includes('secret')],
       [true, false],
+      JSON.stringify(options),
     );
     await (await disk.open('/copy', { write: true, create: true })).write([image], 0);
     const copy = await open(disk, options, '/copy');
-    assert.deepEqual([keysIn(copy), (await copy.check()).errors], ['kept', []]);
+    assert.deepEqual([keysIn(copy), (await copy.check()).errors], ['kept', []], JSON.stringify(options));
   }
 });
 

@@ -41,26 +41,20 @@ async function damaged(ids: readonly number[], options: DatabaseOptions = {}) {
 }
 
 test('a hole has the bounds of its keys, and a length only if all other pages are known', async () => {
-  const cases: [number[], string[]][] = [
-    [[], []],
-    [[6], ['6 a-e 1']],
-    [
-      [8, 11],
-      ['7 e-m 3', '11 t-undefined 1'],
-    ],
-    [
-      [4, 10],
-      ['4 a-m undefined', '10 m-t undefined'],
-    ],
-    [[6, 12], ['6 a-e undefined']],
+  const cases: [string, number[], string[]][] = [
+    ['no damage', [], []],
+    ['the first leaf', [6], ['6 a-e 1']],
+    ['an overflow slot and the last leaf', [8, 11], ['7 e-m 3', '11 t-undefined 1']],
+    ['a branch and a leaf', [4, 10], ['4 a-m undefined', '10 m-t undefined']],
+    ['a leaf and the root of another bucket', [6, 12], ['6 a-e undefined']],
   ];
-  for (const [ids, expected] of cases) {
+  for (const [caseName, ids, expected] of cases) {
     const { database } = await damaged(ids);
     const holes = (await database.findHoles(name)).map(
       ({ pageId, firstKey, nextKey, slots }) =>
         `${pageId} ${latin1FromBytes(firstKey)}-${nextKey && latin1FromBytes(nextKey)} ${slots}`,
     );
-    assert.deepEqual([holes, database.damagedPages, database.stats().openReads], [expected, ids, 0]);
+    assert.deepEqual([holes, database.damagedPages, database.stats().openReads], [expected, ids, 0], caseName);
   }
   await assert.rejects((await damaged([3])).database.findHoles(name), corrupt);
 });
@@ -71,8 +65,12 @@ test('a transaction drops a hole only while it is the damaged leaf, and only wit
   const transaction = database.beginWrite();
   const bucket = transaction.bucket(name) ?? assert.fail();
   for (const hole of holes) {
-    const wrong = [{ slots: undefined }, { firstKey: latin1ToBytes('a') }, { pageId: 6, firstKey: latin1ToBytes('a') }];
-    for (const change of wrong) assert.equal(bucket.dropHole({ ...hole, ...change }), false);
+    const wrong = [
+      ['an unknown length', { slots: undefined }],
+      ['the key of another leaf', { firstKey: latin1ToBytes('a') }],
+      ['an intact leaf', { pageId: 6, firstKey: latin1ToBytes('a') }],
+    ] as const;
+    for (const [caseName, change] of wrong) assert.equal(bucket.dropHole({ ...hole, ...change }), false, caseName);
     assert.deepEqual([bucket.dropHole(hole), bucket.dropHole(hole)], [true, false]);
   }
   await transaction.commit();

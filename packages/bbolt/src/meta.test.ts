@@ -65,18 +65,18 @@ test('a list of free pages has the layout of bbolt, and an extra count from 6553
   const short = new Uint8Array(pageSize).fill(0xaa);
   encodeFreelist([3, 300], 7, 1, short);
   assert.deepEqual([...short], [...freelist(7, 3, 300)]);
-  for (const [count, size] of [
-    [126, 1024],
-    [65_534, 524_288],
-    [65_535, 524_304],
+  for (const [name, count, size] of [
+    ['a list that fills one page', 126, 1024],
+    ['the longest list without an extra count', 65_534, 524_288],
+    ['the shortest list with an extra count', 65_535, 524_304],
   ] as const) {
-    assert.equal(freelistBytes(count), size);
+    assert.equal(freelistBytes(count), size, name);
     const [ids, slots] = [Array.from({ length: count }, (_, i) => i + 2), Math.ceil(size / pageSize)];
     const bytes = new Uint8Array(slots * pageSize);
     encodeFreelist(ids, 2, slots, bytes);
     const file = await new MemoryDisk().open('/db', { write: true, create: true });
     await file.write([bytes], 2 * pageSize);
     const found = await readFreelist(file, pageSize, 2, count + 2);
-    assert.ok(found.slots === slots && found.ids.length === count && found.ids.every((id, i) => id === i + 2));
+    assert.ok(found.slots === slots && found.ids.length === count && found.ids.every((id, i) => id === i + 2), name);
   }
 });

@@ -67,30 +67,34 @@ test('each branch has at least two children, also with long keys and in a compac
   for (const [count, keyBytes, committed, compacted] of cases) {
     const disk = new MemoryDisk();
     const database = await open(disk);
-    assert.equal(await change(database, (bucket) => putSizes(bucket, times(count, 800), keyBytes)), committed);
+    assert.equal(
+      await change(database, (bucket) => putSizes(bucket, times(count, 800), keyBytes)),
+      committed,
+      `${count} keys of ${keyBytes} bytes`,
+    );
     await database.compactTo('/copy');
-    assert.equal(shapeOf(await open(disk, '/copy')), compacted);
+    assert.equal(shapeOf(await open(disk, '/copy')), compacted, `${count} keys of ${keyBytes} bytes`);
   }
 });
 
 test('a compact copy fills its leaves to nine tenths, and keeps small buckets inline', async () => {
-  const cases: [number[], string][] = [
-    [[], 'inline'],
-    [[240], 'inline'],
-    [[241], '1'],
-    [times(20, 100), '(9 9 2)'],
-    [[100, 9000, 100, 100], '(1 1 2)'],
-    [[100, 9000], '(1 1)'],
-    [[7000, 100, 100], '(2 1)'],
+  const cases: [string, number[], string][] = [
+    ['an empty bucket', [], 'inline'],
+    ['the largest inline bucket', [240], 'inline'],
+    ['the smallest bucket with its own page', [241], '1'],
+    ['many small elements', times(20, 100), '(9 9 2)'],
+    ['a large element between small ones', [100, 9000, 100, 100], '(1 1 2)'],
+    ['a large element at the end', [100, 9000], '(1 1)'],
+    ['a large element at the start', [7000, 100, 100], '(2 1)'],
   ];
-  for (const [sizes, expected] of cases) {
+  for (const [caseName, sizes, expected] of cases) {
     const disk = new MemoryDisk();
     const database = await open(disk);
     await change(database, (bucket) => putSizes(bucket, sizes));
     await database.compactTo('/copy');
     const copy = await open(disk, '/copy');
     const { errors, pairs } = await copy.check();
-    assert.deepEqual([shapeOf(copy), errors, pairs, copy.stats().freePages], [expected, [], sizes.length, 0]);
+    assert.deepEqual([shapeOf(copy), errors, pairs, copy.stats().freePages], [expected, [], sizes.length, 0], caseName);
   }
 });
 

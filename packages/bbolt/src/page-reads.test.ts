@@ -109,15 +109,15 @@ function leavesAt(ids: readonly number[], valueBytes = 1): Uint8Array[] {
 }
 
 test('a scan doubles its reads while the leaves follow each other', async () => {
-  const cases: [number[], number, string][] = [
-    [[4, 5, 6, 7, 8, 9, 10, 11, 12, 13], 1, '4+1 5+2 7+4 11+3'],
-    [[4, 6, 7, 10, 30, 31, 20], 1, '4+1 6+2 10+4 30+1 31+1 20+1'],
-    [[4, 7, 10, 13], 2100, '4+1 4+3 7+6 13+3'],
+  const cases: [string, number[], number, string][] = [
+    ['adjacent leaves', [4, 5, 6, 7, 8, 9, 10, 11, 12, 13], 1, '4+1 5+2 7+4 11+3'],
+    ['leaves with gaps and out of order', [4, 6, 7, 10, 30, 31, 20], 1, '4+1 6+2 10+4 30+1 31+1 20+1'],
+    ['leaves of three slots', [4, 7, 10, 13], 2100, '4+1 4+3 7+6 13+3'],
   ];
-  for (const [ids, valueBytes, expected] of cases) {
+  for (const [caseName, ids, valueBytes, expected] of cases) {
     const { read, readsOf } = await open(leavesAt(ids, valueBytes));
-    const walk = () => assert.equal(keysOf(read.scan(name, true)), 'ABCDEFGHIJ'.slice(0, ids.length));
-    assert.equal(await readsOf(walk), expected);
+    const walk = () => assert.equal(keysOf(read.scan(name, true)), 'ABCDEFGHIJ'.slice(0, ids.length), caseName);
+    assert.equal(await readsOf(walk), expected, caseName);
   }
   const { read } = await open(leavesAt([4, 141], 140_000));
   assert.equal(keysOf(read.scan(name, true)), 'AB');

@@ -28,10 +28,10 @@ test('a file counts as cold for a time that grows with its slow reads, up to ten
     const { clock, prefetcher, load } = await afterSlowReads(readMs);
     clock.advance(coldMs - 1);
     await load(2);
-    assert.equal(prefetcher.isCold, true);
+    assert.equal(prefetcher.isCold, true, `reads of ${readMs} ms`);
     clock.advance(2);
     await load(2);
-    assert.equal(prefetcher.isCold, false);
+    assert.equal(prefetcher.isCold, false, `reads of ${readMs} ms`);
   }
 });
 

@@ -117,15 +117,15 @@ test('a value counts as doubtful from 512 zeros in a later slot on', async () =>
 
 test('checksums let the salvage restore a flipped bit, and find a page that was written to another place', async () => {
   const [, parent, first] = samplePages() as [Uint8Array, Uint8Array, Uint8Array];
-  const cases: [number, Record<number, Uint8Array>][] = [
-    [4, { 4: patched(first, 8, 3) }],
-    [4, { 4: patched(first, 48, 0x60) }],
-    [4, { 4: emptySlot(), 9: first }],
-    [3, { 3: emptySlot(), 9: parent }],
+  const cases: [string, number, Record<number, Uint8Array>][] = [
+    ['a flipped bit in the flags', 4, { 4: patched(first, 8, 3) }],
+    ['a flipped bit in a key', 4, { 4: patched(first, 48, 0x60) }],
+    ['a misplaced leaf', 4, { 4: emptySlot(), 9: first }],
+    ['a misplaced branch', 3, { 3: emptySlot(), 9: parent }],
   ];
-  for (const [id, slots] of cases) {
+  for (const [name, id, slots] of cases) {
     const { file, tree, keys } = await scan(await sample(true, slots));
-    assert.deepEqual([keys, [...file.repaired.keys()], tree.matchesStamp()], [whole, [id], true]);
+    assert.deepEqual([keys, [...file.repaired.keys()], tree.matchesStamp()], [whole, [id], true], name);
   }
   const disk = await sample(true);
   for (const id of [4, 6, 8]) disk.rot('/db', id * pageSize + 48, 2);

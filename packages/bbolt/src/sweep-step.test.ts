@@ -32,21 +32,21 @@ test('a step moves the pages from an id on, until it has used up its pages', asy
     ...[...'aemt'].map((key, i) => leaf(5 + i, key)),
     branch(9, { m: 7, t: 8 }),
   ];
-  const cases: [Uint8Array[], fromId: number, pagesMax: number, start: string, expected: string][] = [
-    [samplePages(), 9, 9, '', ''],
-    [samplePages(), 8, 9, '', '3 8'],
-    [samplePages(), 4, 2, '', '3 4 > m'],
-    [samplePages(), 4, 5, '', '3 4 5 > t'],
-    [samplePages(), 4, 6, '', '3 4 5 8'],
-    [samplePages(), 4, 9, 'n', '3 5 8'],
-    [[root, leaf(3, 'a')], 3, 9, '', '3'],
-    [[root, leaf(3, 'a')], 4, 9, '', ''],
-    [deep, 9, 9, '', '3 9 7'],
-    [deep, 5, 3, '', '3 4 5 > e'],
-    [deep, 5, 4, '', '3 4 5 6 > m'],
+  const cases: [name: string, Uint8Array[], fromId: number, pagesMax: number, start: string, expected: string][] = [
+    ['no page from the id on', samplePages(), 9, 9, '', ''],
+    ['only the last leaf from the id on', samplePages(), 8, 9, '', '3 8'],
+    ['a limit for one leaf', samplePages(), 4, 2, '', '3 4 > m'],
+    ['a limit for two leaves', samplePages(), 4, 5, '', '3 4 5 > t'],
+    ['a limit that just fits all leaves', samplePages(), 4, 6, '', '3 4 5 8'],
+    ['a start in the second leaf', samplePages(), 4, 9, 'n', '3 5 8'],
+    ['a root leaf at the id', [root, leaf(3, 'a')], 3, 9, '', '3'],
+    ['a root leaf before the id', [root, leaf(3, 'a')], 4, 9, '', ''],
+    ['only a branch from the id on', deep, 9, 9, '', '3 9 7'],
+    ['a deep tree with a limit for one leaf', deep, 5, 3, '', '3 4 5 > e'],
+    ['a deep tree with a limit for two leaves', deep, 5, 4, '', '3 4 5 6 > m'],
   ];
-  for (const [pages, fromId, pagesMax, start, expected] of cases)
-    assert.equal((await stepOf(pages, { kind: 'move', fromId }, pagesMax, start)).text, expected);
+  for (const [name, pages, fromId, pagesMax, start, expected] of cases)
+    assert.equal((await stepOf(pages, { kind: 'move', fromId }, pagesMax, start)).text, expected, name);
   assert.equal((await stepOf(samplePages(), { kind: 'move', fromId: 0 }, 9, '', 'i')).text, '');
 });
 

@@ -62,7 +62,7 @@ for (const bump of [2n ** 53n - 6n, 2n ** 56n]) {
     const before = fileDigests(dataDir);
     for (const flags of [{}, { autopilot: true }, { 'continue-after-damage': true }, { 'force-new-cluster': true }]) {
       const start = startQuorate({ dataDir, flags }).then((member) => member.stop());
-      await assert.rejects(start, { code: 'member/revision-too-high' });
+      await assert.rejects(start, { code: 'member/revision-too-high' }, JSON.stringify(flags));
     }
     await assertRefused(refusal, 'recover', '--yes', `--data-dir=${dataDir}`);
     assert.deepEqual(fileDigests(dataDir), before);

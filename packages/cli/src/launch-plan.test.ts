@@ -32,7 +32,7 @@ test('a memory limit sizes the heap, however it is spelled', () => {
 
 test('a limit that the member will refuse does not stop the launcher', () => {
   for (const args of [['--memory-limit=much'], ['--memory-limit'], ['--memory-limit=1'], ['--config-file=/missing']])
-    assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
+    assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/, args.join(' '));
 });
 
 test('a member without a memory limit can call the collector, but gets no option for a guard of its heap', {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { inspect } from 'node:util';
 import { services } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { startTestCluster, type TestCluster } from '@quorate/testing';
@@ -221,13 +222,19 @@ test('calls for users and roles', async () => {
 });
 
 test('keys and values of a wrong type are rejected, and not converted', async () => {
-  for (const wrong of [{ a: 1 }, undefined, 5] as never[]) {
-    await assert.rejects(client.put('wrong', wrong), { name: 'InvalidValueError' });
-    await assert.rejects(client.withValues(bytes).put('wrong', wrong), { name: 'InvalidValueError' });
-    await assert.rejects(client.put(wrong, 'a'), { name: 'InvalidRequestError' });
-    await assert.rejects(client.delete(wrong), { name: 'InvalidRequestError' });
-    await assert.rejects(client.delete({ prefix: wrong }), { name: 'InvalidRequestError' });
-    assert.throws(() => client.watch(wrong), { name: 'InvalidRequestError' });
+  for (const wrong of [{ a: 1 }, undefined, 5]) {
+    // @ts-expect-error A value is a string.
+    await assert.rejects(client.put('wrong', wrong), { name: 'InvalidValueError' }, inspect(wrong));
+    // @ts-expect-error A value is a Uint8Array.
+    await assert.rejects(client.withValues(bytes).put('wrong', wrong), { name: 'InvalidValueError' }, inspect(wrong));
+    // @ts-expect-error A key is a string or bytes.
+    await assert.rejects(client.put(wrong, 'a'), { name: 'InvalidRequestError' }, inspect(wrong));
+    // @ts-expect-error The argument selects no keys.
+    await assert.rejects(client.delete(wrong), { name: 'InvalidRequestError' }, inspect(wrong));
+    // @ts-expect-error A prefix is a string or bytes.
+    await assert.rejects(client.delete({ prefix: wrong }), { name: 'InvalidRequestError' }, inspect(wrong));
+    // @ts-expect-error The argument selects no keys.
+    assert.throws(() => client.watch(wrong), { name: 'InvalidRequestError' }, inspect(wrong));
   }
   assert.throws(() => client.watch(''), { name: 'InvalidRequestError' });
   await assert.rejects(client.put('wrong', 'a', { ttlSeconds: Number.NaN }), { name: 'InvalidRequestError' });

@@ -22,16 +22,16 @@ test('`waitUntilReady` tries again within half a second, and warns once after te
 });
 
 test('`waitUntilReady` accepts a denied read, and fails with other errors, its time limit and its signal', async () => {
-  for (const [response, state, timeoutsMs] of [
-    [statusOf('ErrGRPCPermissionDenied'), 'resolved', [200]],
-    [statusOf('ErrGRPCUserEmpty'), 'AuthenticationError', [200]],
-    [undefined, 'UnavailableError', [200, 150]],
+  for (const [name, response, state, timeoutsMs] of [
+    ['a denied read', statusOf('ErrGRPCPermissionDenied'), 'resolved', [200]],
+    ['a missing user', statusOf('ErrGRPCUserEmpty'), 'AuthenticationError', [200]],
+    ['no response', undefined, 'UnavailableError', [200, 150]],
   ] as const) {
     const members = new ScriptedMembers(['a'], { timeoutMs: 200 });
     members.handle(Range, () => response);
     const ready = track(members.client.waitUntilReady({ waitMs: 450 }));
     await members.advance(450);
-    assert.deepEqual([ready.state, members.of(Range).map(({ timeoutMs }) => timeoutMs)], [state, timeoutsMs]);
+    assert.deepEqual([ready.state, members.of(Range).map(({ timeoutMs }) => timeoutMs)], [state, timeoutsMs], name);
   }
   const [members, controller] = [new ScriptedMembers(), new AbortController()];
   members.down.add('a');

@@ -285,8 +285,12 @@ test('the doctor leaves space to the autopilot, except for what that does not do
   assert.deepEqual(commandsOf(all({ ...noSpace, autopilot: { compacts: false } })), [freeSpace]);
   const mixed = [responder(1n, noSpace), ...all({ ...noSpace, ...piloted, bytesInUse: 1e6 }, [2n, 3n])];
   assert.deepEqual(commandsOf(mixed), [freeSpace]);
-  for (const state of [{ bytes: 1e9 }, { bytes: 8.2e8, bytesInUse: 8.2e8 }, { revision: 2e5, compactRevision: -1 }])
-    assert.deepEqual(codesOf(all({ ...state, ...piloted })), []);
+  for (const [name, state] of [
+    ['a file with free pages', { bytes: 1e9 }],
+    ['a database near its quota', { bytes: 8.2e8, bytesInUse: 8.2e8 }],
+    ['a history that was never compacted', { revision: 2e5, compactRevision: -1 }],
+  ] as const)
+    assert.deepEqual(codesOf(all({ ...state, ...piloted })), [], name);
 });
 
 test('the doctor promises the end of NOSPACE only where an autopilot decides about that alarm', () => {

@@ -330,6 +330,10 @@ test('the dashboard is only for GET, and is not found in a program without its f
     ['GET', '/dashboard/', 404],
     ['GET', '/version', 200],
   ] as const)
-    assert.equal((await serveExchange(new FakeExchange(method, path, { accept: 'text/html' }), setup)).status, status);
+    assert.equal(
+      (await serveExchange(new FakeExchange(method, path, { accept: 'text/html' }), setup)).status,
+      status,
+      `${method} ${path}`,
+    );
   assert.equal((await get('/dashboard/')).body, '404 page not found\n');
 });

@@ -160,7 +160,7 @@ test('a cached response serves only serializable ranges of the same user, for on
   const { clock, isCached } = setUp();
   const users = [[], [['token', 'a']], [['token', 'b']], [['authorization', 'c']]] as const;
   for (const expected of [false, true])
-    for (const metadata of users) assert.equal(await isCached('a', { metadata }), expected);
+    for (const metadata of users) assert.equal(await isCached('a', { metadata }), expected, JSON.stringify(metadata));
   assert.equal(await isCached('a', {}, { serializable: false }), false);
   clock.advance(1_000);
   assert.equal(await isCached('a'), true);
@@ -172,7 +172,11 @@ test('a serializable range gets the response to the same linearizable range', as
   for (const more of [{}, { sort_target: 'MOD' }, { limit: 3, keys_only: true, min_mod_revision: 1 }]) {
     const { isCached } = setUp();
     await isCached('a', {}, { ...more, serializable: false });
-    assert.deepEqual([await isCached('a', {}, more), await isCached('a', {}, { ...more, revision: 2 })], [true, false]);
+    assert.deepEqual(
+      [await isCached('a', {}, more), await isCached('a', {}, { ...more, revision: 2 })],
+      [true, false],
+      JSON.stringify(more),
+    );
   }
 });
 

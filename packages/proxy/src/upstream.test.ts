@@ -51,18 +51,18 @@ test('a pool uses the connected endpoints in turn, and all endpoints while none 
 });
 
 test('a call that was not sent tries each endpoint once, and no other failure is retried', () => {
-  for (const [code, message, , unprocessed, tried] of [
-    [...unsent, 'abc'],
-    [GrpcStatus.unavailable, 'another text', null, 'unsent', 'abc'],
-    [GrpcStatus.unavailable, 'refused', null, 'refused', 'a'],
-    [GrpcStatus.unavailable, 'etcdserver: request timed out', null, undefined, 'a'],
-    [GrpcStatus.unavailable, unsent[1], null, undefined, 'a'],
+  for (const [name, code, message, , unprocessed, tried] of [
+    ['an unsent call', ...unsent, 'abc'],
+    ['an unsent call with another text', GrpcStatus.unavailable, 'another text', null, 'unsent', 'abc'],
+    ['a refused stream', GrpcStatus.unavailable, 'refused', null, 'refused', 'a'],
+    ['a timeout in the server', GrpcStatus.unavailable, 'etcdserver: request timed out', null, undefined, 'a'],
+    ['a sent call with the text of an unsent call', GrpcStatus.unavailable, unsent[1], null, undefined, 'a'],
   ] as const) {
     const { pool, waiting, taken } = setUp('abc');
     const results: unknown[] = [];
     pool.unary('/', emptyBytes, options, (...result) => results.push(result));
     for (let i = 0; i < 5; i++) waiting.shift()?.(code, message, null, unprocessed);
-    assert.deepEqual([taken(), results], [tried, [[code, message, null, unprocessed]]]);
+    assert.deepEqual([taken(), results], [tried, [[code, message, null, unprocessed]]], name);
   }
 });
 

@@ -58,7 +58,7 @@ test('changes are parsed from tokens, and an error names an invalid token', () =
     ['v-1', /^strconv\.ParseUint: parsing "-1": invalid syntax$/],
     ['v18446744073709551616', /^strconv\.ParseUint: parsing "18446744073709551616": value out of range$/],
   ];
-  for (const [token, message] of refused) assert.throws(() => parseConfChanges(token), { message });
+  for (const [token, message] of refused) assert.throws(() => parseConfChanges(token), { message }, token);
 });
 
 test('jointTransition() tells which changes need a joint configuration', () => {

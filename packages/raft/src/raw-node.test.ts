@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Raft } from './core/raft.ts';
 import {
   ConfChangeTransition,
   ConfChangeType,
@@ -62,17 +63,29 @@ test('setElectionOptions() changes the next election, but cannot take the lease 
 
 test('an invalid configuration is rejected', () => {
   const storage = new MemoryStorage();
-  const cases: [object, RegExp][] = [
-    [{ id: 0n }, /cannot use none as id/],
-    [{ id: LOCAL_APPEND_THREAD }, /cannot use local target as id/],
-    [{ heartbeatTick: 0 }, /heartbeat tick must be greater than 0/],
-    [{ electionTick: 1 }, /election tick must be greater than heartbeat tick/],
-    [{ maxInflightMsgs: 0 }, /max inflight messages must be greater than 0/],
-    [{ maxSizePerMsg: 10, maxInflightBytes: 9 }, /max inflight bytes must be >= max message size/],
-    [{ readOnlyOption: ReadOnlyOption.LeaseBased }, /CheckQuorum must be enabled/],
+  const cases: [string, object, RegExp][] = [
+    ['the id 0', { id: 0n }, /cannot use none as id/],
+    ['the id of a local thread', { id: LOCAL_APPEND_THREAD }, /cannot use local target as id/],
+    ['no heartbeat tick', { heartbeatTick: 0 }, /heartbeat tick must be greater than 0/],
+    [
+      'an election tick equal to the heartbeat tick',
+      { electionTick: 1 },
+      /election tick must be greater than heartbeat tick/,
+    ],
+    ['no inflight messages', { maxInflightMsgs: 0 }, /max inflight messages must be greater than 0/],
+    [
+      'fewer inflight bytes than one message',
+      { maxSizePerMsg: 10, maxInflightBytes: 9 },
+      /max inflight bytes must be >= max message size/,
+    ],
+    [
+      'lease-based reads without CheckQuorum',
+      { readOnlyOption: ReadOnlyOption.LeaseBased },
+      /CheckQuorum must be enabled/,
+    ],
   ];
-  for (const [change, text] of cases) {
-    assert.throws(() => new RawNode({ ...base, id: 1n, storage, ...change }), text);
+  for (const [name, change, text] of cases) {
+    assert.throws(() => new RawNode({ ...base, id: 1n, storage, ...change }), text, name);
   }
 });
 
@@ -275,7 +288,7 @@ test('a stored entry of an older term does not make its replacement count as sto
   const first = append(2n, 2, 2);
   append(3n, 3, 3);
   const again = append(2n, 4, 2);
-  const { raft } = raw as unknown as { raft: { log: { unstable: { count: number } } } };
+  const { raft } = raw as unknown as { readonly raft: Raft };
   raw.step(first);
   assert.equal(raft.log.unstable.count, 1, 'the response of term 2 is ignored in term 4');
   raw.step(again);

@@ -118,16 +118,16 @@ test('a follower ends the CORRUPT alarm of a removed member if the leader does n
 
 test('a CORRUPT alarm stays, with a reason, where equal hashes prove nothing', async () => {
   const cases = [
-    [0n, '3.6.0', /which member/],
-    [2n, '3.6.0', /not been replaced/],
-    [unknownId, '3.6.0', /before a restore/],
-    [removedId, '3.5.0', /cluster version/],
+    ['an alarm without a member id', 0n, '3.6.0', /which member/],
+    ['a member that is still in the cluster', 2n, '3.6.0', /not been replaced/],
+    ['an unknown member', unknownId, '3.6.0', /before a restore/],
+    ['a removed member in a cluster of version 3.5', removedId, '3.5.0', /cluster version/],
   ] as const;
-  for (const [id, version, reason] of cases) {
+  for (const [name, id, version, reason] of cases) {
     const { state, run } = setUp('CORRUPT', [id]);
     state.version = version;
-    assert.deepEqual([await run(20), state.comparisons], [[id], 0]);
-    assert.match(state.warning, reason);
+    assert.deepEqual([await run(20), state.comparisons], [[id], 0], name);
+    assert.match(state.warning, reason, name);
   }
 });
 

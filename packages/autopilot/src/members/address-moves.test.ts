@@ -72,8 +72,12 @@ test('a copy stops even without a majority, but not beside another member or ano
   const twin = { id: 1n, processId: 5n };
   const check = (old: Process) => setUp(listOf('dead old', 'm2'), { old }, false).check();
   await assert.rejects(check(twin), { code: 'config/start', message: /so this directory is a copy/ });
-  for (const other of [{ processId }, { id: 2n }, { clusterId: 8n }])
-    assert.deepEqual(await check({ ...twin, ...other }), []);
+  for (const [name, other] of [
+    ['the same process', { processId }],
+    ['another member', { id: 2n }],
+    ['another cluster', { clusterId: 8n }],
+  ] as const)
+    assert.deepEqual(await check({ ...twin, ...other }), [], name);
 });
 
 test('a member takes its URL from the member that is listed with it, and stops at a failed update', async () => {
@@ -114,8 +118,12 @@ test('a moved member that cannot catch up connects to the leader in the newest l
     return events.flatMap((event) => /^connect http:..(\w+)/.exec(event)?.[1] ?? []);
   };
   assert.deepEqual(await connections({ appliedIndex: 6 }), ['newer']);
-  for (const unfit of [{ leader: 0n }, { clusterId: 8n }, { id: 1n }])
-    assert.deepEqual(await connections({ appliedIndex: 6, ...unfit }), ['older']);
+  for (const [name, unfit] of [
+    ['a peer without a leader', { leader: 0n }],
+    ['a peer of another cluster', { clusterId: 8n }],
+    ['a peer with the id of this member', { id: 1n }],
+  ] as const)
+    assert.deepEqual(await connections({ appliedIndex: 6, ...unfit }), ['older'], name);
   assert.deepEqual(await connections({ appliedIndex: 4 }, { id: 2n, appliedIndex: 4 }), []);
   assert.deepEqual(await connections({}, undefined, 'new'), []);
 });

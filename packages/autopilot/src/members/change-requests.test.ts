@@ -34,17 +34,23 @@ const responding = (statuses: Readonly<Record<string, Status | undefined>>): Ove
 });
 
 test('only a leader of the same cluster changes the members, and only with credentials', async () => {
-  for (const [fixture, request, expected] of [
+  for (const [name, fixture, request, expected] of [
     [
+      'a leader without credentials',
       new AutopilotFixture('leader', 3, 0, { options: { peerAccess: 'open' } }),
       {},
       /^forbidden: the leader has no cred/,
     ],
-    [new AutopilotFixture('leader'), { clusterId: 8n }, /^later: the leader belongs to another cluster/],
-    [new AutopilotFixture('follower'), {}, /^later: the leader has changed/],
+    [
+      'a leader of another cluster',
+      new AutopilotFixture('leader'),
+      { clusterId: 8n },
+      /^later: the leader belongs to another cluster/,
+    ],
+    ['a follower', new AutopilotFixture('follower'), {}, /^later: the leader has changed/],
   ] as const) {
-    assert.match(await ask(fixture, request), expected);
-    assert.deepEqual(fixture.proposals, []);
+    assert.match(await ask(fixture, request), expected, name);
+    assert.deepEqual(fixture.proposals, [], name);
   }
 });
 
@@ -67,46 +73,50 @@ test('the leader proposes a learner in its own term, and does not repeat a chang
 });
 
 test('the leader adds a learner only if each process at its URLs is the sender, and one responds', async () => {
-  for (const [first, second, isAdded] of [
-    [sender, sender, true],
-    [undefined, sender, true],
-    [undefined, undefined, false],
-    [sender, { ...sender, id: 5n }, false],
-    [sender, running, false],
+  for (const [name, first, second, isAdded] of [
+    ['the sender at both URLs', sender, sender, true],
+    ['no response at one URL', undefined, sender, true],
+    ['no response at any URL', undefined, undefined, false],
+    ['another id at one URL', sender, { ...sender, id: 5n }, false],
+    ['a running member at one URL', sender, running, false],
   ] as const) {
     const fixture = new AutopilotFixture('leader', 3, 0, responding({ [urlOf(8)]: first, [urlOf(9)]: second }));
-    assert.match(await ask(fixture), isAdded ? /^done$/ : /^later: the leader does not reach this process/);
+    assert.match(await ask(fixture), isAdded ? /^done$/ : /^later: the leader does not reach this process/, name);
   }
 });
 
 test('a wiped member keeps its id only if the learner in its way runs and will not be promoted', async () => {
-  for (const [learner, expected] of [
-    ['etcd', /^keep-id/],
-    [{ ...running, staysLearner: true }, /^keep-id/],
-    [running, /^later/],
-    [sender, /^later/],
-    [undefined, /^later/],
+  for (const [caseName, learner, expected] of [
+    ['a learner that runs etcd', 'etcd', /^keep-id/],
+    ['a learner that stays a learner', { ...running, staysLearner: true }, /^keep-id/],
+    ['a learner that waits for its promotion', running, /^later/],
+    ['a learner without data', sender, /^later/],
+    ['a learner that does not respond', undefined, /^later/],
   ] as const) {
     const fixture = new AutopilotFixture('leader', 3, 1, responding({ [urlOf(3)]: sender, [urlOf(4)]: learner }));
-    assert.match(await ask(fixture, { replaces: 3n, name: 'm3', peerUrls: [urlOf(3)] }), expected);
-    assert.deepEqual(fixture.proposals, []);
+    assert.match(await ask(fixture, { replaces: 3n, name: 'm3', peerUrls: [urlOf(3)] }), expected, caseName);
+    assert.deepEqual(fixture.proposals, [], caseName);
   }
 });
 
 test('a member warns once when authentication leaves it without credentials', async () => {
   const joinToken = { sign: () => '', verify: () => true };
-  for (const [peerAccess, deps, count] of [
-    ['shared-authority', {}, 1],
-    ['shared-authority', { joinToken }, 0],
-    ['members', {}, 0],
+  for (const [name, peerAccess, deps, count] of [
+    ['a shared CA without a join token', 'shared-authority', {}, 1],
+    ['a shared CA with a join token', 'shared-authority', { joinToken }, 0],
+    ['a CA for members only', 'members', {}, 0],
   ] as const) {
     let isEnabled = false;
     const member = { isAuthEnabled: () => isEnabled };
     const fixture = new AutopilotFixture('follower', 3, 0, { member, deps, options: { peerAccess } });
     await fixture.advance(10);
-    assert.equal(fixture.warnings.length, 0);
+    assert.equal(fixture.warnings.length, 0, name);
     isEnabled = true;
     await fixture.advance(30);
-    assert.equal(fixture.warnings.filter(({ advice }) => String(advice).includes('--join-token-file')).length, count);
+    assert.equal(
+      fixture.warnings.filter(({ advice }) => String(advice).includes('--join-token-file')).length,
+      count,
+      name,
+    );
   }
 });

@@ -92,18 +92,18 @@ test('a voter that another member reaches is not dead, and its later death start
 });
 
 test('the leader waits, and says why, while a removal is in doubt', async () => {
-  const doubts: [RegExp, (cluster: DeadVotersFixture) => void][] = [
-    [/m2 does not respond/, (cluster) => cluster.cuts.push('1 2')],
-    [/m2 cannot confirm/, (cluster) => cluster.withoutFlag.push(2)],
-    [/different keys/, (cluster) => Object.assign(cluster, { isDisputed: true })],
-    [/no majority of the voters works/, (cluster) => cluster.hanging.push(2, 4)],
+  const doubts: [caseName: string, RegExp, (cluster: DeadVotersFixture) => void][] = [
+    ['a voter that the leader cannot reach', /m2 does not respond/, (cluster) => cluster.cuts.push('1 2')],
+    ['a voter without the flag', /m2 cannot confirm/, (cluster) => cluster.withoutFlag.push(2)],
+    ['members with different keys', /different keys/, (cluster) => Object.assign(cluster, { isDisputed: true })],
+    ['two voters that hang', /no majority of the voters works/, (cluster) => cluster.hanging.push(2, 4)],
   ];
-  for (const [reason, cause] of doubts) {
+  for (const [caseName, reason, cause] of doubts) {
     const cluster = await replaced(5);
     cause(cluster);
     await cluster.advance(longEnough);
-    assert.deepEqual(cluster.removals, []);
-    assert.match(cluster.reasons.findLast(({ name }) => name === 'm3')?.reason ?? '', reason);
+    assert.deepEqual(cluster.removals, [], caseName);
+    assert.match(cluster.reasons.findLast(({ name }) => name === 'm3')?.reason ?? '', reason, caseName);
   }
 });
 

@@ -73,8 +73,13 @@ test('a change needs the token, or a certificate that gives a client no way arou
   assert.equal(accepts('members', true), true);
   const options = { peerAccess: 'members', isAuthEnabled: true } as const;
   assert.equal(refuseSender({ joinToken }, options, signed), undefined);
-  for (const change of [{ signature: '' }, { replaces: 2n }, { peerUrls: ['http://other:2380'] }, { clusterId: 8n }])
-    assert.notEqual(refuseSender({ joinToken }, options, { ...signed, ...change }), undefined);
+  for (const [name, change] of [
+    ['no signature', { signature: '' }],
+    ['another replaced member', { replaces: 2n }],
+    ['other peer URLs', { peerUrls: ['http://other:2380'] }],
+    ['another cluster', { clusterId: 8n }],
+  ] as const)
+    assert.notEqual(refuseSender({ joinToken }, options, { ...signed, ...change }), undefined, name);
 });
 
 test('a request is read as it was written, and an invalid one names its fault', () => {

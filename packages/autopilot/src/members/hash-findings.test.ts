@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors } from '@quorate/api';
 import { CodedError, findDamage } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { PeerHash } from '@quorate/rafthttp';
 import { ownHash, revisions, urlOf } from '../testing/autopilot-fixture.ts';
 import { HashComparison, type HashComparisonDeps } from './hash-comparison.ts';
@@ -28,7 +28,7 @@ function setUp(responses: Response[], version: string | undefined = '3.6.0') {
       requests.push([revision, timeoutMs]);
       const response = responses[voters.findIndex(({ peerUrls }) => peerUrls.includes(url)) - 1];
       if (response instanceof Error) throw response;
-      return response === 'hangs' ? new Promise(() => {}) : { ...revisions, hash: ownHash, ...response };
+      return response === 'hangs' ? new Promise<never>(() => {}) : { ...revisions, hash: ownHash, ...response };
     },
   };
   const cluster = { voters, members: voters, version };
@@ -40,7 +40,7 @@ function setUp(responses: Response[], version: string | undefined = '3.6.0') {
     appliedIndex: () => state.appliedIndex++,
   };
   const log = { warn: (_: string, fields: object) => warnings.push(fields) };
-  const deps = { clock, member, peerClient, log } as unknown as HashComparisonDeps;
+  const deps = double<HashComparisonDeps>({ clock, member, peerClient, log });
   const comparison = new HashComparison(deps, { electionMs: 1_000, peerAccess: 'members' });
   /** Returns the verdict, or the kind of the damage. */
   const check = async () => {

@@ -45,8 +45,12 @@ test('a cluster is formed only by a founder without files, when every peer says 
   assert.equal(decide([empty, silent]).kind, 'wait');
   for (const kind of ['damaged', 'starting'] as const)
     assert.equal(decide([empty, { kind, url: 'u3', id: 3n }]).kind, 'wait');
-  for (const view of [{ isFounder: false }, { damage }, { hasPast: true }])
-    assert.equal(decide([empty], view).kind, 'wait');
+  for (const [name, view] of [
+    ['a member that is no founder', { isFounder: false }],
+    ['a member with damaged files', { damage }],
+    ['a member that has run before', { hasPast: true }],
+  ] as const)
+    assert.equal(decide([empty], view).kind, 'wait', name);
 });
 
 test('a member that has served asks the leader for a new id, and waits without one', () => {
@@ -61,14 +65,14 @@ test('a member that has served asks the leader for a new id, and waits without o
 });
 
 test('a member keeps its id where no leader can replace it, and a new one then waits', () => {
-  const cases: [Peer[], Partial<StartView>][] = [
-    [[plain(2), plain(3)], {}],
-    [[running(2, 3), plain(3)], {}],
-    [[running(3, 3)], { obstacle: 'no token' }],
+  const cases: [string, Peer[], Partial<StartView>][] = [
+    ['peers without the autopilot', [plain(2), plain(3)], {}],
+    ['a leader without the autopilot', [running(2, 3), plain(3)], {}],
+    ['an obstacle to the replacement', [running(3, 3)], { obstacle: 'no token' }],
   ];
-  for (const [peers, view] of cases) {
-    assert.equal(decide(peers, view).kind, 'resume');
-    assert.equal(decide(peers, { ...view, ownUrls: ['u4'] }).kind, 'wait');
+  for (const [name, peers, view] of cases) {
+    assert.equal(decide(peers, view).kind, 'resume', name);
+    assert.equal(decide(peers, { ...view, ownUrls: ['u4'] }).kind, 'wait', name);
   }
   assert.equal(decide([running(2, 0, listOf(2))]).kind, 'resume');
   assert.equal(decide([running(1, 0, listOf(2)), running(2, 0, listOf(2))]).kind, 'wait', 'the member runs elsewhere');
@@ -191,11 +195,12 @@ test('a member that waits remembers its cluster only if no flag leads to that cl
 test('the leader has the newest list, or else the member with more entries, or with more members that have served', () => {
   const ahead = withStatus(running(2, 0, listOf(3, 1)), { appliedIndex: 10 });
   const pairs = [
-    [running(3, 3), ahead],
-    [ahead, running(3, 0)],
-    [plain(2), { ...plain(3), members: listOf(3, 2) }],
-  ];
-  for (const pair of pairs) for (const peers of [pair, pair.toReversed()]) assert.equal(newestOf(peers), pair[0]);
+    ['the leader', [running(3, 3), ahead]],
+    ['the member with more entries', [ahead, running(3, 0)]],
+    ['the list with more members that have served', [plain(2), { ...plain(3), members: listOf(3, 2) }]],
+  ] as const;
+  for (const [name, pair] of pairs)
+    for (const peers of [pair, pair.toReversed()]) assert.equal(newestOf(peers), pair[0], name);
 });
 
 test('a member keeps its id beside a peer without the autopilot only if that peer leads, at any of its URLs', () => {

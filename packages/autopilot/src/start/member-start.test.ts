@@ -236,20 +236,20 @@ test('a failed member restarts for a repair only after damage or a lost director
 
 test('a removed member stays away, unless a repair has replaced its id or its log is unverified', async () => {
   const removed = new CodedError('member/removed', 'removed');
-  for (const [listedId, kind, isRepaired] of [
-    [undefined, 'complete', false],
-    [1n, 'complete', false],
-    [5n, 'complete', true],
-    [undefined, 'unverified', true],
+  for (const [name, listedId, kind, isRepaired] of [
+    ['a member that is not listed', undefined, 'complete', false],
+    ['a member that is listed with its id', 1n, 'complete', false],
+    ['a member that is listed with a new id', 5n, 'complete', true],
+    ['an unverified log', undefined, 'unverified', true],
   ] as const) {
     const fixture = await StartFixture.create();
     await new LogStatusFile(fixture.disk, layout).save({ kind });
     fixture.members = fixture.members.flatMap((one) =>
       one.id !== 1n ? one : listedId ? { ...one, id: listedId } : [],
     );
-    assert.ok(hasCode(await fixture.fail(removed), isRepaired ? restartCode : 'member/removed'));
+    assert.ok(hasCode(await fixture.fail(removed), isRepaired ? restartCode : 'member/removed'), name);
     if (!isRepaired)
-      assert.match(String(fixture.warnings[0]?.evidence), /^The leader at http:..m2:2380 has revision 5/);
+      assert.match(String(fixture.warnings[0]?.evidence), /^The leader at http:..m2:2380 has revision 5/, name);
   }
 });
 

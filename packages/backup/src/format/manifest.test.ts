@@ -15,25 +15,37 @@ const entry = (runMs: number, ...members: string[]) => ({
 });
 
 test('two manifests merge to the same result in both orders', () => {
-  const winnersAndLosers: readonly (readonly [Partial<Manifest>, Partial<Manifest>])[] = [
-    [{ instance: 'a', isEncrypted: true }, {}],
-    [predecessor(2, 1, 1), predecessor(1, 2, 2)],
-    [predecessor(1, 2, 1), predecessor(1, 1, 2)],
-    [predecessor(1, 1, 2), predecessor(1, 1, 1)],
-    [entry(2, '1'), entry(1)],
-    [entry(1), entry(2)],
-    [{ keptFrom: { high: 2, runMs: 1 } }, { keptFrom: { high: 1, runMs: 2 } }],
-    [{ keptFrom: { high: 1, runMs: 2 } }, { keptFrom: { high: 1, runMs: 1 } }],
-    [{ corrupt: [{ member: '1', runMs: 2 }] }, { corrupt: [{ member: '1', runMs: 1 }] }],
-    [{ diverged: [{ job: 'a', after: 1 }] }, { diverged: [{ job: 'a', after: 2 }] }],
-    [{ users: [{ id: 'a', until: mark(2, 1) }] }, { users: [{ id: 'a', until: mark(1, 2), end: 'changed' }] }],
-    [{ users: [{ id: 'a', until: mark(1, 2) }] }, { users: [{ id: 'a', until: mark(1, 1), end: 'denied' }] }],
-    [{ users: [{ id: 'a', until: mark(1), end: 'changed' }] }, { users: [{ id: 'a', until: mark(1), end: 'denied' }] }],
+  const winnersAndLosers: readonly (readonly [string, Partial<Manifest>, Partial<Manifest>])[] = [
+    ['an instance and encryption', { instance: 'a', isEncrypted: true }, {}],
+    ['the predecessor with the later run time', predecessor(2, 1, 1), predecessor(1, 2, 2)],
+    ['the predecessor with the higher revision', predecessor(1, 2, 1), predecessor(1, 1, 2)],
+    ['the predecessor with the higher sinceRunMs', predecessor(1, 1, 2), predecessor(1, 1, 1)],
+    ['the snapshot with more members', entry(2, '1'), entry(1)],
+    ['the snapshot with the earlier run time', entry(1), entry(2)],
+    ['keptFrom with the higher revision', { keptFrom: { high: 2, runMs: 1 } }, { keptFrom: { high: 1, runMs: 2 } }],
+    ['keptFrom with the later run time', { keptFrom: { high: 1, runMs: 2 } }, { keptFrom: { high: 1, runMs: 1 } }],
+    ['the later CORRUPT alarm', { corrupt: [{ member: '1', runMs: 2 }] }, { corrupt: [{ member: '1', runMs: 1 }] }],
+    ['the earlier divergence', { diverged: [{ job: 'a', after: 1 }] }, { diverged: [{ job: 'a', after: 2 }] }],
+    [
+      'the users with the higher revision',
+      { users: [{ id: 'a', until: mark(2, 1) }] },
+      { users: [{ id: 'a', until: mark(1, 2), end: 'changed' }] },
+    ],
+    [
+      'the users with the later time',
+      { users: [{ id: 'a', until: mark(1, 2) }] },
+      { users: [{ id: 'a', until: mark(1, 1), end: 'denied' }] },
+    ],
+    [
+      'changed users rather than denied access',
+      { users: [{ id: 'a', until: mark(1), end: 'changed' }] },
+      { users: [{ id: 'a', until: mark(1), end: 'denied' }] },
+    ],
   ];
-  for (const [winner, loser] of winnersAndLosers) {
+  for (const [name, winner, loser] of winnersAndLosers) {
     const expected = { ...emptyManifest, instance: undefined, ...winner };
-    assert.deepEqual(mergeManifests({ ...emptyManifest, ...winner }, loser), expected);
-    assert.deepEqual(mergeManifests({ ...emptyManifest, ...loser }, winner), expected);
+    assert.deepEqual(mergeManifests({ ...emptyManifest, ...winner }, loser), expected, name);
+    assert.deepEqual(mergeManifests({ ...emptyManifest, ...loser }, winner), expected, name);
   }
 });
 

@@ -52,12 +52,12 @@ test('a timeline of an earlier release keeps its last state if the cluster canno
 test('of two rival timelines, a new one follows only those that the job has written or the cluster has proven', () => {
   const succession = new Succession([first, second].map((id) => timelineOf(id, [segment(id, 1)])));
   const successor = { id: timelineName(20_000, 'a', 3), runMs: 0, pauseMsAfter: () => 0 };
-  for (const [previous, proven, expected] of [
-    [undefined, [], []],
-    [undefined, [second], [second]],
-    [undefined, [first, second], [first, second]],
-    [first, [], [first]],
-    [first, [second], [first, second]],
+  for (const [name, previous, proven, expected] of [
+    ['none is written or proven', undefined, [], []],
+    ['one is proven', undefined, [second], [second]],
+    ['both are proven', undefined, [first, second], [first, second]],
+    ['one is written', first, [], [first]],
+    ['one is written and the other is proven', first, [second], [first, second]],
   ] as const) {
     const verdicts = new Map<string, TimelineEnd | 'proven'>(
       [first, second].map((id) => [id, timelineEnd('compacted')]),
@@ -67,6 +67,7 @@ test('of two rival timelines, a new one follows only those that the job has writ
     assert.deepEqual(
       entries.map(({ timeline }) => timeline),
       expected,
+      name,
     );
   }
 });
@@ -76,11 +77,11 @@ test('an inherited predecessor keeps its age and adds the pause, but loses its p
   const predecessors = [{ ...endOf(earlier), sinceRunMs: 1_000, pausedMs: 30 }];
   const last = named.timelineWith([named.segment(3, 5)], { predecessors });
   const succession = new Succession([earlier, last]);
-  for (const [pauseMs, pausedMs] of [
-    [0, 30],
-    [12, 42],
-    [undefined, 0],
-  ]) {
+  for (const [name, pauseMs, pausedMs] of [
+    ['no pause', 0, 30],
+    ['a pause', 12, 42],
+    ['a clock that has gone back', undefined, 0],
+  ] as const) {
     const entries = lineageOf(succession, last, { id: 'next', runMs: 100, pauseMsAfter: () => pauseMs }, false);
     assert.deepEqual(
       entries.map((entry) => [entry.timeline, entry.sinceRunMs, entry.pausedMs]),
@@ -88,6 +89,7 @@ test('an inherited predecessor keeps its age and adds the pause, but loses its p
         [last.id, 100, 0],
         [second, 100 - 4_000, pausedMs],
       ],
+      name,
     );
   }
 });

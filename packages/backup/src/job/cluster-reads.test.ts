@@ -59,11 +59,11 @@ test('an endpoint is a proxy if it changes the status of an error, or lists a me
 test('the users are known by their count, or with etcd 3.4 by their roles and permissions', async () => {
   const { cluster, reads } = newReads();
   const checksums = new Set<string>();
-  const flagsOf = async (responses: Record<string, object>) => {
+  const flagsOf = async (responses: Record<string, object>, label = Object.keys(responses).join()) => {
     const unknown = new EtcdError('unknown', { code: GrpcStatus.Unimplemented });
     cluster.onCall = (name) => responses[name] ?? Promise.reject(unknown);
     const { checksum, calls, ...flags } = await reads.users();
-    assert.ok(!checksums.has(checksum));
+    assert.ok(!checksums.has(checksum), label);
     checksums.add(checksum);
     return [calls, ...Object.entries(flags).flatMap(([name, isSet]) => (isSet ? [name] : []))].join(' ');
   };
@@ -73,8 +73,12 @@ test('the users are known by their count, or with etcd 3.4 by their roles and pe
   assert.equal(await flagsOf({ UserList: { users: [] }, RoleList: { roles: [] } }), '2');
   const old = { UserList: { users: ['a'] }, RoleList: { roles: ['r'] }, UserGet: { roles: [] }, RoleGet: { perm: [] } };
   const perm = [{ permType: 0, key: [1], rangeEnd: [] }];
-  for (const change of [{}, { UserGet: { roles: ['r'] } }, { RoleGet: { perm } }])
-    assert.equal(await flagsOf({ ...old, ...change }), '4 isPartial');
+  for (const [name, change] of [
+    ['no role or permission granted', {}],
+    ['a user with a role', { UserGet: { roles: ['r'] } }],
+    ['a role with a permission', { RoleGet: { perm } }],
+  ] as const)
+    assert.equal(await flagsOf({ ...old, ...change }, name), '4 isPartial', name);
 });
 
 test('a saved hash is compared only while the cluster has the same compaction', async () => {

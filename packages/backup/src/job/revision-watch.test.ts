@@ -5,6 +5,7 @@ import { copyBytes } from '@quorate/base';
 import { double, ManualClock } from '@quorate/base/testing';
 import { EtcdError } from '@quorate/client';
 import { WallClock } from './clocks.ts';
+import type { ClusterReads } from './cluster-reads.ts';
 import { compareChanges, countUncompacted } from './compare-changes.ts';
 import { checksumOf, RevisionWatch } from './revision-watch.ts';
 import { Scope } from './scope.ts';
@@ -148,7 +149,7 @@ test('earlier changes must add up to the saved sum, also across watches and frag
 
 test('the search for the compaction counts the revisions that are left', async () => {
   for (let compacted = 0; compacted <= 12; compacted++) {
-    const count = await countUncompacted(watchWith([], { compacted }).reads as never, 7, (i) => 10 - i);
+    const count = await countUncompacted(double<ClusterReads>(watchWith([], { compacted }).reads), 7, (i) => 10 - i);
     assert.equal(count, [10, 9, 8, 7, 6, 5, 4].filter((revision) => revision >= compacted).length);
   }
 });

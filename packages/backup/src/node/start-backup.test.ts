@@ -10,19 +10,23 @@ import { type Backup, type BackupOptions, openBackup, startBackup } from './star
 
 test('wrong options are rejected by their names before anything starts', async (t) => {
   const { client } = new FakeCluster(new BackupSetup(t).clock);
-  const rows: readonly (readonly [object, RegExp])[] = [
-    [{ client: {} }, /client.call must be a function/],
-    [{ to: '' }, /to must be a string that is not empty/],
-    [{ recipients: `AGE-SECRET-KEY-1${'Q'.repeat(58)}` }, /not a long string$/],
-    [{ recipients: [undefined] }, /recipients must be a list of strings/],
-    [{ recipients: ['a'], unencrypted: true }, /not both/],
-    [{ intervalMs: 0 }, /intervalMs must be a number above 0/],
-    [{ hashIntervalMs: -1 }, /hashIntervalMs must be a number from 0 on/],
-    [{ recipients: ['a'], hashIntervalMs: 0 }, /recipient 1 is no public key/],
-    [{ recipients: ['AGE-SECRET-KEY-1'] }, /recipient 1 is a secret key; give/],
+  const rows: readonly (readonly [string, object, RegExp])[] = [
+    ['a client without methods', { client: {} }, /client.call must be a function/],
+    ['an empty target', { to: '' }, /to must be a string that is not empty/],
+    [
+      'a long string in place of the recipients',
+      { recipients: `AGE-SECRET-KEY-1${'Q'.repeat(58)}` },
+      /not a long string$/,
+    ],
+    ['a recipient that is no string', { recipients: [undefined] }, /recipients must be a list of strings/],
+    ['recipients together with unencrypted', { recipients: ['a'], unencrypted: true }, /not both/],
+    ['an interval of 0', { intervalMs: 0 }, /intervalMs must be a number above 0/],
+    ['a negative hash interval', { hashIntervalMs: -1 }, /hashIntervalMs must be a number from 0 on/],
+    ['a recipient that is no key', { recipients: ['a'], hashIntervalMs: 0 }, /recipient 1 is no public key/],
+    ['a secret key as a recipient', { recipients: ['AGE-SECRET-KEY-1'] }, /recipient 1 is a secret key; give/],
   ];
-  for (const [change, message] of rows)
-    await assert.rejects(startBackup({ client, to: 'unused', ...change } as BackupOptions), message);
+  for (const [name, change, message] of rows)
+    await assert.rejects(startBackup({ client, to: 'unused', ...change } as BackupOptions), message, name);
 });
 
 test('a slip in any option of a backup throws, or has the effect of the default', async (t) => {

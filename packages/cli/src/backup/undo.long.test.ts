@@ -99,8 +99,12 @@ test('--only-missing leaves the values and leases of existing keys, also with --
   const before = (await cluster.client.maintenance.status()).revision;
   for (const flags of [['--dry-run'], [], ['--original-leases']]) {
     const { stdout, stderr } = await cluster.ctl(['import', file, '--only-missing', ...flags]);
-    assert.match(stdout, /^created: 0, changed: 0, unchanged: 1, skipped: 1\b/);
-    assert.equal(stderr, 'Warning: the import skips 1 key with another value in the cluster: "config/a"\n');
+    assert.match(stdout, /^created: 0, changed: 0, unchanged: 1, skipped: 1\b/, `flags: ${flags}`);
+    assert.equal(
+      stderr,
+      'Warning: the import skips 1 key with another value in the cluster: "config/a"\n',
+      `flags: ${flags}`,
+    );
   }
   assert.equal((await cluster.client.maintenance.status()).revision, before);
 });

@@ -53,7 +53,7 @@ test('add-user refuses a name that has wider rights in the cluster', async (t) =
     [/wide may write/, 'new', '--prefix=/a/b', '--read-only', '--role=wide'],
   ];
   const before = await auth.status();
-  for (const [output, ...args] of cases) await folder.refuse(output, 'add-user', ...args);
+  for (const [output, ...args] of cases) await t.test(args.join(' '), () => folder.refuse(output, 'add-user', ...args));
   assert.deepEqual(await auth.status(), before);
   assert.match(await folder.run('add-user', 'old'), /has these roles: wide/);
   await folder.refuse(/wide may write/, 'add-user', 'old', '--prefix=/a/b', '--read-only');
@@ -67,7 +67,9 @@ test('while authentication is off, no command hands out, renews or confirms a li
   const { folder, url, start } = await prepareMember(t, '--initial-auth=false');
   await start();
   for (const flags of [[], ['--anonymous'], ['--prefix=/a/', '--read-only'], ['--role=other']])
-    await folder.refuse(/authentication is off.*auth enable/, 'add-user', 'app', ...flags);
+    await t.test(['app', ...flags].join(' '), () =>
+      folder.refuse(/authentication is off.*auth enable/, 'add-user', 'app', ...flags),
+    );
   await using root = connect(url, { tls: filesOf(folder.path('users/root')) });
   assert.deepEqual([await root.auth.users(), await root.auth.roles()], [[], []]);
   await folder.run('add-user', 'backup', '--role=root');

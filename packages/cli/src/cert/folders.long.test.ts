@@ -86,7 +86,7 @@ test('members may have DNS names, IPv6 addresses, ports and further hosts', asyn
   await folder.refuse(/To move it/, 'add-member', 'm1=10.0.0.9');
 });
 
-test('a wrong command line names its mistake, and writes nothing', async () => {
+test('a wrong command line names its mistake, and writes nothing', async (t) => {
   const cases: [RegExp, ...string[]][] = [
     [/write NAME=HOST/, '10.0.0.1'],
     [/omit the scheme/, 'm1=https://a:2380'],
@@ -105,7 +105,7 @@ test('a wrong command line names its mistake, and writes nothing', async () => {
     [/must be from 10s/, 'm1=a', '--validity=1s'],
   ];
   const folder = new TestFolder();
-  for (const [output, ...args] of cases) await folder.refuse(output, 'create', ...args);
+  for (const [output, ...args] of cases) await t.test(args.join(' '), () => folder.refuse(output, 'create', ...args));
   await folder.refuse(/cluster.json is missing/, 'renew');
 });
 
@@ -177,27 +177,27 @@ test('a renewal replaces the certificates that a wrong clock has issued, and can
   assert.ok(readFileSync(folder.path('members/m1/client.crl')).includes(Buffer.from(serialNumber, 'hex')));
 });
 
-test('a lost folder of a member does not silently get the default settings', async () => {
+test('a lost folder of a member does not silently get the default settings', async (t) => {
   const folder = await created();
   rmSync(folder.path('members'), { recursive: true });
   for (const command of [['renew'], ['check'], ['create', 'm1=10.0.0.1']])
-    await folder.refuse(/has lost its settings.*from \/etc\/quorate/, ...command);
+    await t.test(command.join(' '), () => folder.refuse(/has lost its settings.*from \/etc\/quorate/, ...command));
   assert.match(await folder.run('renew', '--overwrite'), /Copy these folders:\n.*m1/);
 });
 
-test('each change that members depend on makes the earlier record out of date', async () => {
-  for (const command of [
-    ['add-member', 'm2=10.0.0.2'],
-    ['revoke', 'root'],
-    ['replace-ca', 'start'],
-  ]) {
+for (const command of [
+  ['add-member', 'm2=10.0.0.2'],
+  ['revoke', 'root'],
+  ['replace-ca', 'start'],
+]) {
+  test(`${command.join(' ')} makes the earlier record out of date, because members depend on the change`, async () => {
     const folder = await created();
     const record = readFileSync(folder.path('ca/cluster.json'));
     await folder.run(...command);
     writeFileSync(folder.path('ca/cluster.json'), record);
     await folder.refuse(/is out of date/, 'renew');
-  }
-});
+  });
+}
 
 test('a revoked name gets new keys, and never its old ones', async () => {
   const folder = await created();
@@ -229,22 +229,28 @@ test("the user's own CAs sign with RSA, P-384 and Ed25519 keys, which are not co
   }
 });
 
-test('a CA that cannot serve is refused before anything is written', async () => {
+test('a CA that cannot serve is refused before anything is written', async (t) => {
   const [folder, key] = [new TestFolder(), newKey()];
   const [cert = '', keyFlag = ''] = ownCa('client', key);
-  const cases: [RegExp, string[]][] = [
-    [/give both/, [cert]],
-    [/does not match/, [ownCa('client', newKey())[0] ?? '', keyFlag]],
-    [/different CAs/, [cert, keyFlag, ...ownCa('peer', key)]],
-    [/below the peer CA/, [...ownCa('client', newKey(), {}, key), ...ownCa('peer', key)]],
-    [/below the peer CA/, [...twoLevelsBelow(key), ...ownCa('peer', key)]],
-    [/not the certificate of a CA/, ownCa('peer', key, { isAuthority: false })],
-    [/expired at/, ownCa('peer', key, { notAfter: new Date(Date.now() - 1000) })],
-    [/would reject.*key usage/, ownCa('peer', key, { usages: ['client'] })],
+  const cases: [string, RegExp, string[]][] = [
+    ['a certificate without its key', /give both/, [cert]],
+    ['the key of another certificate', /does not match/, [ownCa('client', newKey())[0] ?? '', keyFlag]],
+    ['one key for both CAs', /different CAs/, [cert, keyFlag, ...ownCa('peer', key)]],
+    [
+      'a client CA that the peer CA has signed',
+      /below the peer CA/,
+      [...ownCa('client', newKey(), {}, key), ...ownCa('peer', key)],
+    ],
+    ['a client CA two levels below the peer CA', /below the peer CA/, [...twoLevelsBelow(key), ...ownCa('peer', key)]],
+    ['a certificate that is no CA', /not the certificate of a CA/, ownCa('peer', key, { isAuthority: false })],
+    ['an expired CA', /expired at/, ownCa('peer', key, { notAfter: new Date(Date.now() - 1000) })],
+    ['a peer CA for clients only', /would reject.*key usage/, ownCa('peer', key, { usages: ['client'] })],
   ];
-  for (const [output, flags] of cases) await folder.refuse(output, 'create', 'm1=a', ...flags);
+  for (const [name, output, flags] of cases)
+    await t.test(`create: ${name}`, () => folder.refuse(output, 'create', 'm1=a', ...flags));
   await folder.run('create', 'm1=a');
-  for (const [output, flags] of cases) await folder.refuse(output, 'replace-ca', 'start', ...flags);
+  for (const [name, output, flags] of cases)
+    await t.test(`replace-ca: ${name}`, () => folder.refuse(output, 'replace-ca', 'start', ...flags));
 });
 
 test('ctl.env finds a folder that has moved to a path with special characters', {
@@ -318,17 +324,17 @@ test('a repeated creation does not change whether the cluster starts with authen
   await open.run('create', 'm1=10.0.0.1', '--initial-auth=false');
 });
 
-test('add-user refuses rights that it cannot grant as they are written', async () => {
+test('add-user refuses rights that it cannot grant as they are written', async (t) => {
   const folder = new TestFolder();
   await folder.refuse(/--prefix is empty/, 'add-user', 'app', '--prefix=');
   await folder.refuse(/--read-only needs --prefix/, 'add-user', 'app', '--read-only');
   await folder.refuse(/excludes --anonymous/, 'add-user', 'app', '--role=root', '--anonymous');
   for (const flags of [[], ['--anonymous'], ['--prefix=/app/'], ['--role=root']])
-    await folder.refuse(/excludes --offline/, 'add-user', 'app', ...flags);
+    await t.test(['app', ...flags].join(' '), () => folder.refuse(/excludes --offline/, 'add-user', 'app', ...flags));
   for (const args of [
     ['root', '--prefix=/app/'],
     ['root', '--role=app'],
     ['app', '--role=root', '--prefix=/app/'],
   ])
-    await folder.refuse(/may do everything/, 'add-user', ...args);
+    await t.test(args.join(' '), () => folder.refuse(/may do everything/, 'add-user', ...args));
 });

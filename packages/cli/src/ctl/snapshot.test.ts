@@ -106,15 +106,15 @@ test('a save waits for a slow member that responds to probes', async (t) => {
 test('a damaged snapshot does not replace the earlier backup, even if its checksum is right', async (t) => {
   const { file, content, assertUnchanged } = await sample();
   const damaged = Buffer.from(content.subarray(0, -32)).fill(0xff, 2 * 4096);
-  for (const [checksum, reason] of [
-    [createHash('sha256').update(damaged).digest(), /integrity check failed/],
-    [content.subarray(-32), /does not match its sha256 checksum/],
-    [Buffer.alloc(0), /sha256 checksum not found/],
+  for (const [name, checksum, reason] of [
+    ['the checksum of the damaged content', createHash('sha256').update(damaged).digest(), /integrity check failed/],
+    ['the checksum of the original', content.subarray(-32), /does not match its sha256 checksum/],
+    ['no checksum', Buffer.alloc(0), /sha256 checksum not found/],
   ] as const) {
     const endpoint = await serve(t, (stream) => send(stream, Buffer.concat([damaged, checksum])));
     const { code, stderr } = await ctl('snapshot', 'save', file, endpoint);
-    assert.equal(code, 5);
-    assert.match(stderr, reason);
+    assert.equal(code, 5, name);
+    assert.match(stderr, reason, name);
     assertUnchanged();
   }
 });

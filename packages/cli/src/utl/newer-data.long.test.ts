@@ -21,7 +21,7 @@ test('a snapshot of a newer etcd is restored with a warning, and nothing changes
   // Without its log, the autopilot would take the database for damaged.
   for (const flags of [{}, { autopilot: true }, { autopilot: true, 'wal-dir': join(directory, 'no-wal') }]) {
     const start = startQuorate({ dataDir, flags }).then((member) => member.stop());
-    await assert.rejects(start, { code: 'member/version-too-high' });
+    await assert.rejects(start, { code: 'member/version-too-high' }, JSON.stringify(flags));
   }
   assert.deepEqual(fileDigests(dataDir), before);
 });

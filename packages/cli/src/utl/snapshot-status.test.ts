@@ -70,18 +70,18 @@ test('status rejects the files that restore rejects, but accepts a database with
   await createSnapshot(file);
   const valid = readFileSync(file);
   const flipped = (position: number) => valid.map((byte, i) => (i === position ? byte ^ 1 : byte));
-  for (const [content, reason] of [
-    [flipped(valid.indexOf('secret')), /does not match its sha256/],
-    [flipped(valid.length - 1), /does not match its sha256/],
-    [valid.subarray(0, -1), /truncated or has extra bytes/],
-    [Buffer.concat([valid, Buffer.from('\n')]), /truncated or has extra bytes/],
-    [foreign, /not from etcd/],
+  for (const [name, content, reason] of [
+    ['a flipped bit in the database', flipped(valid.indexOf('secret')), /does not match its sha256/],
+    ['a flipped bit in the checksum', flipped(valid.length - 1), /does not match its sha256/],
+    ['a missing byte', valid.subarray(0, -1), /truncated or has extra bytes/],
+    ['an extra byte', Buffer.concat([valid, Buffer.from('\n')]), /truncated or has extra bytes/],
+    ['a database of another program', foreign, /not from etcd/],
   ] as const) {
     writeFileSync(file, content);
-    assert.equal((await utl('snapshot', 'restore', file, '--data-dir', join(directory, 'data'))).code, 1);
+    assert.equal((await utl('snapshot', 'restore', file, '--data-dir', join(directory, 'data'))).code, 1, name);
     const { code, stdout, stderr } = await utl('snapshot', 'status', file);
-    assert.deepEqual([code, stdout], [1, '']);
-    assert.match(stderr, reason);
+    assert.deepEqual([code, stdout], [1, ''], name);
+    assert.match(stderr, reason, name);
   }
   writeFileSync(file, valid.subarray(0, -32));
   assert.deepEqual(await utl('snapshot', 'status', file), { code: 0, stdout: outputs.simple, stderr: '' });

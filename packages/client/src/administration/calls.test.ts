@@ -97,8 +97,12 @@ test('each call of the administration sends its request, and returns the respons
     members.handle(method, () => response);
     const [value] = await Promise.all([call(members.client), members.advance()]);
     const sent = members.exchanges.map(({ name, requests }) => [name, [...method.request.encode(requests[0])]]);
-    assert.deepEqual(sent, [[method.name, [...method.request.encode(method.request.create(double(request)))]]]);
-    assert.deepEqual([value, members.warnings], [result, []]);
+    assert.deepEqual(
+      sent,
+      [[method.name, [...method.request.encode(method.request.create(double(request)))]]],
+      String(call),
+    );
+    assert.deepEqual([value, members.warnings], [result, []], String(call));
   }
 });
 
@@ -110,16 +114,17 @@ test('a defragmentation needs no leader, has ten minutes, and is not sent twice'
   const sent = members.of(Defragment).map(({ endpoint, metadata, timeoutMs }) => [endpoint, metadata, timeoutMs]);
   assert.deepEqual([call.state, sent, members.connected], ['UnknownOutcomeError', [['c', {}, 600_000]], []]);
   await assert.rejects(
-    members.client.maintenance.status({ endpoint: 7 as never }),
+    // @ts-expect-error An endpoint is a string.
+    members.client.maintenance.status({ endpoint: 7 }),
     /endpoint of status must be a string/,
   );
 });
 
 test('a transfer of the leadership passes over followers and members that are down, but over no other error', async () => {
-  for (const [response, state, asked] of [
-    [{}, 'resolved', 'bc'],
-    [statusOf('ErrGRPCNotLeader'), 'UnavailableError', 'bcd'],
-    [statusOf('ErrGRPCPermissionDenied'), 'PermissionDeniedError', 'bc'],
+  for (const [name, response, state, asked] of [
+    ['a leader that accepts', {}, 'resolved', 'bc'],
+    ['no leader', statusOf('ErrGRPCNotLeader'), 'UnavailableError', 'bcd'],
+    ['a denied request', statusOf('ErrGRPCPermissionDenied'), 'PermissionDeniedError', 'bc'],
   ] as const) {
     const members = new ScriptedMembers([...'abcd']);
     members.down.add('a');
@@ -135,26 +140,27 @@ test('a transfer of the leadership passes over followers and members that are do
           .join(''),
       ],
       [state, asked],
+      name,
     );
   }
 });
 
 test('a snapshot that ends before its last byte fails, unless the program has ended it', async () => {
-  for (const [remainingBytes, isCancelled, state] of [
-    [0, false, 'resolved'],
-    [5, false, 'UnavailableError'],
-    [5, true, 'resolved'],
+  for (const [name, remainingBytes, isCancelled, state] of [
+    ['a complete snapshot', 0, false, 'resolved'],
+    ['a stream that ends early', 5, false, 'UnavailableError'],
+    ['a snapshot that the program cancels', 5, true, 'resolved'],
   ] as const) {
     const members = new ScriptedMembers();
     members.handle(Snapshot, () => ({ remainingBytes, blob: key, version: '3.7.0' }));
     const snapshot = members.client.maintenance.snapshot();
     const chunks = snapshot[Symbol.asyncIterator]();
     await Promise.all([chunks.next(), members.advance()]);
-    assert.deepEqual([snapshot.remainingBytes, snapshot.version], [remainingBytes, '3.7.0']);
+    assert.deepEqual([snapshot.remainingBytes, snapshot.version], [remainingBytes, '3.7.0'], name);
     const end = track(chunks.next());
     if (isCancelled) track(chunks.return());
     else members.last(Snapshot).respond(new Status(GrpcStatus.OK, ''));
     await members.advance();
-    assert.equal(end.state, state);
+    assert.equal(end.state, state, name);
   }
 });

@@ -25,11 +25,11 @@ test('`atomically` repeats its function after conflicts until its timeout, and r
       ),
     );
     await store.advance(endMs - 1);
-    assert.equal(running.state, 'pending');
+    assert.equal(running.state, 'pending', `timeoutMs: ${timeoutMs}`);
     await store.advance(1);
-    assert.deepEqual([running.state, store.of(Txn).length], ['ConflictError', commits]);
+    assert.deepEqual([running.state, store.of(Txn).length], ['ConflictError', commits], `timeoutMs: ${timeoutMs}`);
     await store.advance(10);
-    assert.equal(store.leases.size, 0);
+    assert.equal(store.leases.size, 0, `timeoutMs: ${timeoutMs}`);
   }
 });
 

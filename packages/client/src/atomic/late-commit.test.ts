@@ -25,15 +25,15 @@ const writes: Readonly<Record<string, Write>> = {
 
 for (const [name, write] of Object.entries(writes)) {
   test(`\`${name}\` commits after a slow function only without \`timeoutMs\``, async () => {
-    for (const [timeoutMs, expected] of [
-      [300, ['UnavailableError', []]],
-      [301, ['resolved', ['new']]],
-      [undefined, ['resolved', ['new']]],
+    for (const [caseName, timeoutMs, expected] of [
+      ['a timeout that ends with the function', 300, ['UnavailableError', []]],
+      ['a timeout that ends after the function', 301, ['resolved', ['new']]],
+      ['no timeout', undefined, ['resolved', ['new']]],
     ] as const) {
       const store = new ScriptedStore({ timeoutMs: 200 });
       const outcome = track(write(store, () => delay(store.clock, 300), { timeoutMs }));
       await store.advance(300);
-      assert.deepEqual([outcome.state, store.values], expected);
+      assert.deepEqual([outcome.state, store.values], expected, caseName);
     }
   });
 

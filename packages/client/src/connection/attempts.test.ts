@@ -45,10 +45,11 @@ test('a status tells whether a request may have been processed, and whether the 
 });
 
 test('a write is sent again if the transport reports it as unprocessed, but not if a proxy has lost its connection', async () => {
-  for (const [status, state, attempts] of [
-    [new Status(GrpcStatus.Unavailable, 'any text', 'unsent'), 'resolved', 2],
-    [new Status(GrpcStatus.Unavailable, 'any text', 'refused'), 'resolved', 2],
+  for (const [name, status, state, attempts] of [
+    ['an unsent request', new Status(GrpcStatus.Unavailable, 'any text', 'unsent'), 'resolved', 2],
+    ['a refused stream', new Status(GrpcStatus.Unavailable, 'any text', 'refused'), 'resolved', 2],
     [
+      'a proxy that has lost its connection',
       new Status(GrpcStatus.Unavailable, 'connection error: desc = "error reading from server: EOF"'),
       'UnknownOutcomeError',
       1,
@@ -58,7 +59,7 @@ test('a write is sent again if the transport reports it as unprocessed, but not 
     members.handle(Put, (_, { endpoint }) => (endpoint === 'a' ? status : {}));
     const write = track(members.client.call(Put, Put.request.create()));
     await members.advance();
-    assert.deepEqual([write.state, members.of(Put).length], [state, attempts]);
+    assert.deepEqual([write.state, members.of(Put).length], [state, attempts], name);
   }
 });
 
@@ -145,10 +146,10 @@ test('a call tries three new tokens, and a failing token function three times', 
 });
 
 test('a simple token that a new connection leaves unanswered for a second is replaced, and other tokens are not', async () => {
-  for (const [prefix, respondsFirst, expected] of [
-    ['abc.', false, ['abc.1@0', 'abc.1@2000', 'abc.2@3000']],
-    ['abc.', true, ['abc.1@0', 'abc.1@2000', 'abc.1@2000']],
-    ['a.jwt.', false, ['a.jwt.1@0', 'a.jwt.1@2000']],
+  for (const [name, prefix, respondsFirst, expected] of [
+    ['a simple token without a response', 'abc.', false, ['abc.1@0', 'abc.1@2000', 'abc.2@3000']],
+    ['a simple token with a response', 'abc.', true, ['abc.1@0', 'abc.1@2000', 'abc.1@2000']],
+    ['a JWT without a response', 'a.jwt.', false, ['a.jwt.1@0', 'a.jwt.1@2000']],
   ] as const) {
     const members = new ScriptedMembers(['a'], { credentials: { user: 'u', password: 'p' } });
     members.handle(Authenticate, () => ({ token: prefix + members.of(Authenticate).length }));
@@ -169,14 +170,15 @@ test('a simple token that a new connection leaves unanswered for a second is rep
     assert.deepEqual(
       members.of(Range).map(({ metadata, sentMs }) => `${metadata.token}@${sentMs}`),
       expected,
+      name,
     );
-    assert.equal(members.of(services.Maintenance.methods.Status).length, 1);
+    assert.equal(members.of(services.Maintenance.methods.Status).length, 1, name);
     members.disconnect('a');
     await members.advance(100);
     // Without active calls, the client closes long before the timer of the token ends.
     controller.abort();
     await Promise.all([members.client.close(), members.advance(500)]);
-    assert.equal(await members.leftovers(), 0);
+    assert.equal(await members.leftovers(), 0, name);
   }
 });
 

@@ -144,21 +144,21 @@ test('open streams get a probe every five seconds, and an idle connection gets n
 
 test('a probe that finds no leader moves the calls that need one, but no snapshot', async () => {
   const gateway = new Status(GrpcStatus.Unavailable, 'unexpected HTTP status 502');
-  const cases: [Status, stream: 'watch' | 'both', endpoints: string[], expected: string][] = [
-    [statusOf('ErrGRPCNoLeader'), 'watch', ['a', 'b'], 'a@0 b@5100'],
-    [gateway, 'watch', ['a'], 'a@0 a@5100'],
-    [statusOf('ErrGRPCNoLeader'), 'both', ['a'], 'a@0'],
-    [statusOf('ErrGRPCPermissionDenied'), 'watch', ['a', 'b'], 'a@0'],
+  const cases: [name: string, Status, stream: 'watch' | 'both', endpoints: string[], expected: string][] = [
+    ['no leader, and a second endpoint', statusOf('ErrGRPCNoLeader'), 'watch', ['a', 'b'], 'a@0 b@5100'],
+    ['an HTTP error of a proxy', gateway, 'watch', ['a'], 'a@0 a@5100'],
+    ['no leader during a snapshot', statusOf('ErrGRPCNoLeader'), 'both', ['a'], 'a@0'],
+    ['a denied probe', statusOf('ErrGRPCPermissionDenied'), 'watch', ['a', 'b'], 'a@0'],
   ];
-  for (const [status, stream, endpoints, expected] of cases) {
+  for (const [name, status, stream, endpoints, expected] of cases) {
     const members = await connectTo(...endpoints);
     members.handle(Check, () => status);
     members.client.watch('k');
     if (stream === 'both') track(members.client.stream(Snapshot, {}).next());
     members.handle(services.Maintenance.methods.Status, () => ({}));
     await members.advance(5_200);
-    assert.equal(attempts(members), expected);
-    assert.equal(members.of(Watch).length, members.connections.length);
+    assert.equal(attempts(members), expected, name);
+    assert.equal(members.of(Watch).length, members.connections.length, name);
   }
   const members = await connectTo('a');
   members.handle(Check, () => statusOf('ErrGRPCNoLeader'));
@@ -255,15 +255,15 @@ test('the client stays if the other endpoint cannot serve, or if its own calls e
 });
 
 test('only a slow call among several endpoints starts probes, and a close or a lost connection ends them', async () => {
-  for (const [endpoints, delayMs, probes] of [
-    [['a', 'b'], 19, 0],
-    [['a', 'b'], 20, 1],
-    [['a'], 20, 0],
+  for (const [name, endpoints, delayMs, probes] of [
+    ['a call that is just fast enough', ['a', 'b'], 19, 0],
+    ['a slow call', ['a', 'b'], 20, 1],
+    ['a slow call to the only endpoint', ['a'], 20, 0],
   ] as const) {
     const members = await connectTo(...endpoints);
     members.delaysMs.set('a', delayMs);
     await Promise.all([members.client.get('k'), members.client.get('k'), members.advance(100)]);
-    assert.equal(members.of(Check).length, probes);
+    assert.equal(members.of(Check).length, probes, name);
   }
   const [closed, broken] = [await slowlyConnected(), await slowlyConnected()];
   await closed.advance(1_000);

@@ -26,14 +26,14 @@ test('sorted entries behave like a map whose keys are sorted', () => {
     const sorted = [...expected.keys()].sort();
     const valuesOf = (some: string[]) => some.map((key) => expected.get(key));
     assert.deepEqual([...entries.range()], valuesOf(sorted));
-    for (const [from, end] of [
-      ['1', '3'],
-      ['', '2'],
-      ['zz', undefined],
-      ['3', '3'],
+    for (const [name, from, end] of [
+      ['both bounds', '1', '3'],
+      ['from the first key', '', '2'],
+      ['no end', 'zz', undefined],
+      ['an empty range', '3', '3'],
     ] as const) {
       const inRange = sorted.filter((key) => key >= from && (end === undefined || key < end));
-      assert.deepEqual([...entries.range(from, end)], valuesOf(inRange));
+      assert.deepEqual([...entries.range(from, end)], valuesOf(inRange), name);
     }
     for (const key of sorted) assert.equal(entries.get(key), expected.get(key));
     assert.equal(entries.get('no such key'), undefined);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { services } from '@quorate/api';
 import { delay } from '@quorate/base';
 import { lost, track } from '../testing/scripted-members.ts';
@@ -39,8 +40,8 @@ test('an update keeps the lease of its key, unless the options say otherwise', a
     store.leases.set(5n, 5).set(6n, 6);
     store.put('k', '1', 5n);
     const result = await store.run(store.client.withValues(json()).updateStored('k', () => 2, options));
-    assert.deepEqual([result, store.values], [{ revision: 3, previous: undefined }, ['2']]);
-    assert.equal(store.leases.get(store.keys.get('k')?.lease ?? 0n), ttl);
+    assert.deepEqual([result, store.values], [{ revision: 3, previous: undefined }, ['2']], inspect(options));
+    assert.equal(store.leases.get(store.keys.get('k')?.lease ?? 0n), ttl, inspect(options));
   }
 });
 

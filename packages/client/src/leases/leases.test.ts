@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
-import type { ClientParts } from '../client-parts.ts';
 import { lost, ScriptedMembers, statusOf, track } from '../testing/scripted-members.ts';
+import { Leases } from './leases.ts';
 
 const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease.methods;
 
@@ -20,7 +20,8 @@ function setUp(endpoints = ['a']) {
     members.exchanges.length = 0;
     return [...new Set(ids)];
   };
-  const { leases } = (members.client as unknown as { parts: ClientParts }).parts;
+  const { leases } = members.client;
+  assert.ok(leases instanceof Leases);
   return { members, client: members.client, leases, grant, revoked };
 }
 
@@ -85,18 +86,18 @@ test('a revocation ends the lease and its renewals at once, also by its id or wi
 
 test('a revocation that fails continues in the background, unless the cluster has refused it', async () => {
   const aborted = AbortSignal.abort();
-  for (const [options, response, repeats] of [
-    [{ timeoutMs: 10 }, undefined, true],
-    [{ signal: aborted }, undefined, true],
-    [{}, statusOf('ErrGRPCPermissionDenied'), false],
+  for (const [name, options, response, repeats] of [
+    ['a timeout', { timeoutMs: 10 }, undefined, true],
+    ['an aborted signal', { signal: aborted }, undefined, true],
+    ['a denied request', {}, statusOf('ErrGRPCPermissionDenied'), false],
   ] as const) {
     const { members, grant } = setUp();
     const lease = await grant();
     members.handle(LeaseRevoke, () => response);
     const call = track(lease.revoke(options));
     await members.advance(10);
-    assert.notEqual(call.state, 'resolved');
-    assert.equal(members.last(LeaseRevoke).timeoutMs === 60_000, repeats);
+    assert.notEqual(call.state, 'resolved', name);
+    assert.equal(members.last(LeaseRevoke).timeoutMs === 60_000, repeats, name);
   }
 });
 

@@ -95,19 +95,23 @@ test('a lock outlasts a lost response and an outage, but no other error, and `tr
 
 test('a holder loses its lock when its key is deleted, gets another lease, or cannot be watched', async () => {
   const denied = statusOf('ErrGRPCPermissionDenied');
-  const cases: [(store: ScriptedStore, key: string) => void, RegExp][] = [
-    [(store, key) => store.delete(key), /was deleted$/],
-    [(store, key) => store.put(key, '', 0xan), /has another lease$/],
-    [(store) => store.last(services.Watch.methods.Watch).respond(denied), /cannot be watched: .*denied$/],
-    [(store, key) => store.put(key, 'without a lease'), /^undefined$/],
+  const cases: [name: string, (store: ScriptedStore, key: string) => void, RegExp][] = [
+    ['a deleted key', (store, key) => store.delete(key), /was deleted$/],
+    ['another lease', (store, key) => store.put(key, '', 0xan), /has another lease$/],
+    [
+      'a denied watch',
+      (store) => store.last(services.Watch.methods.Watch).respond(denied),
+      /cannot be watched: .*denied$/,
+    ],
+    ['a put without a lease keeps the lock', (store, key) => store.put(key, 'without a lease'), /^undefined$/],
   ];
-  for (const [change, reason] of cases) {
+  for (const [name, change, reason] of cases) {
     const store = new ScriptedStore();
     const lock = await store.run(store.client.lock('job'));
     change(store, lock.key);
     await store.advance();
-    assert.match(String(lock.signal.reason), reason);
-    assert.equal(store.leases.size, Number(lock.isHeld));
+    assert.match(String(lock.signal.reason), reason, name);
+    assert.equal(store.leases.size, Number(lock.isHeld), name);
   }
 });
 

@@ -90,18 +90,18 @@ test('`waitFor` ends with the awaited change, or asks for progress after 50 ms, 
 });
 
 test('without progress `waitFor` reads the range twice a second, and accepts only an unchanged range', async () => {
-  const cases: [(store: ScriptedStore) => void, string, number, string[]][] = [
-    [(store) => store.put('other'), 'resolved', 5, ['a@100']],
-    [(store) => store.put('m/c'), 'UnavailableError', 4, ['a@100', 'a@600']],
-    [(store) => store.delete('m/a'), 'UnavailableError', 4, ['a@100', 'a@600']],
+  const cases: [name: string, (store: ScriptedStore) => void, string, number, string[]][] = [
+    ['a put outside the range', (store) => store.put('other'), 'resolved', 5, ['a@100']],
+    ['a put in the range', (store) => store.put('m/c'), 'UnavailableError', 4, ['a@100', 'a@600']],
+    ['a delete in the range', (store) => store.delete('m/a'), 'UnavailableError', 4, ['a@100', 'a@600']],
   ];
-  for (const [change, ...expected] of cases) {
+  for (const [name, change, ...expected] of cases) {
     const { store, mirror } = await setUp();
     store.isNotifying = false;
     change(store);
     const waiting = track(mirror.waitFor(5, { timeoutMs: 720 }));
     await store.advance(720);
-    assert.deepEqual([waiting.state, mirror.revision, store.sent(Range)], expected);
+    assert.deepEqual([waiting.state, mirror.revision, store.sent(Range)], expected, name);
   }
 });
 

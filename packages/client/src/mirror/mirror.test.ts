@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
 import { CompactedError, PermissionDeniedError, UnavailableError } from '../errors.ts';
@@ -28,7 +28,7 @@ function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Err
   const clock = new ManualClock();
   const watches: MultiplexedWatch[] = [];
   const send = async () => {
-    const response = responses.shift();
+    const response = responses.shift() ?? assert.fail('the test has no further response');
     if (response instanceof Error) throw response;
     return response;
   };
@@ -41,7 +41,7 @@ function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Err
     watches: { add: watches.push.bind(watches), remove() {} },
   };
   const mirror = new Mirror(
-    parts as unknown as ClientParts,
+    double<ClientParts>(parts),
     new KeyValueReader(rootNamespace, codec),
     { prefix: '' },
     options,

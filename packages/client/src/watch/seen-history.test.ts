@@ -64,30 +64,34 @@ test('a cluster has the history if it has the id, the revision, the last put and
 });
 
 test('a watch that knows all keys compares their number, and looks for puts after its newest one', async () => {
-  for (const [response, expected] of [
-    [{ count: 4 }, true],
-    [{ count: 3 }, false],
-    [{ count: 4, ...found(kvAt(9)) }, false],
-    [statusOf('ErrGRPCCompacted'), true],
+  for (const [name, response, expected] of [
+    ['the same number of keys', { count: 4 }, true],
+    ['a missing key', { count: 3 }, false],
+    ['a newer put', { count: 4, ...found(kvAt(9)) }, false],
+    ['a compacted revision', statusOf('ErrGRPCCompacted'), true],
   ] as const) {
     const { history, requests } = setUp({ count: 3 }, response);
-    assert.equal(await history.hasSameKeys(9), true);
+    assert.equal(await history.hasSameKeys(9), true, name);
     history.addPage([kvAt(4), kvAt(2)]);
     history.addPage([kvAt(3)]);
-    assert.equal(await history.hasSameKeys(4), true);
+    assert.equal(await history.hasSameKeys(4), true, name);
     history.addEvents([put(5), put(6), deletion(7)], true);
-    assert.equal(await history.hasSameKeys(6), true);
+    assert.equal(await history.hasSameKeys(6), true, name);
     history.addEvents([put(7, { version: 2 })], false);
-    assert.equal(await history.hasSameKeys(9), expected);
+    assert.equal(await history.hasSameKeys(9), expected, name);
     const sent = requests.map(({ revision, minModRevision, keysOnly, limit }) => [
       revision,
       minModRevision,
       keysOnly,
       limit,
     ]);
-    assert.deepEqual(sent, [
-      [4, 5, true, 1],
-      [9, 8, true, 1],
-    ]);
+    assert.deepEqual(
+      sent,
+      [
+        [4, 5, true, 1],
+        [9, 8, true, 1],
+      ],
+      name,
+    );
   }
 });

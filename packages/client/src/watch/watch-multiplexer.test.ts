@@ -140,12 +140,22 @@ test('broken streams are opened again with growing pauses, and each outage of fi
 
 test('a cancellation or a final status ends a watch with the matching error, after its queued events', async () => {
   const cancelled = (more: object) => ({ watchId: 1, canceled: true, ...more });
-  for (const [response, name, message] of [
-    [cancelled({ compactRevision: 9 }), 'CompactedError', /has been compacted/],
-    [cancelled({ cancelReason: statusOf('ErrGRPCCompacted').message }), 'CompactedError', /the watch continues/],
-    [cancelled({ cancelReason: 'rpc error: code = InvalidArgument desc = bad' }), 'InvalidRequestError', /^bad$/],
-    [cancelled({}), 'EtcdError', /the server has cancelled/],
-    [statusOf('ErrGRPCPermissionDenied'), 'PermissionDeniedError', /denied/],
+  for (const [caseName, response, name, message] of [
+    ['a compact revision', cancelled({ compactRevision: 9 }), 'CompactedError', /has been compacted/],
+    [
+      'a compaction as the reason',
+      cancelled({ cancelReason: statusOf('ErrGRPCCompacted').message }),
+      'CompactedError',
+      /the watch continues/,
+    ],
+    [
+      'a gRPC status as the reason',
+      cancelled({ cancelReason: 'rpc error: code = InvalidArgument desc = bad' }),
+      'InvalidRequestError',
+      /^bad$/,
+    ],
+    ['no reason', cancelled({}), 'EtcdError', /the server has cancelled/],
+    ['a final status', statusOf('ErrGRPCPermissionDenied'), 'PermissionDeniedError', /denied/],
   ] as const) {
     const { members, send, put } = setUp();
     const { signal } = new AbortController();
@@ -153,22 +163,23 @@ test('a cancellation or a final status ends a watch with the matching error, aft
     await members.advance();
     await put(1, 6);
     await send(response);
-    assert.equal((await events.next()).value?.revision, 6);
-    await assert.rejects(events.next(), { name, message });
+    assert.equal((await events.next()).value?.revision, 6, caseName);
+    await assert.rejects(events.next(), { name, message }, caseName);
     await members.advance(150);
     assert.deepEqual(
       [members.last(Watch).isOver, members.clock.timerCount, getEventListeners(signal, 'abort')],
       [true, 0, []],
+      caseName,
     );
   }
 });
 
 test('a rejected creation is repeated with two new tokens, if the client has credentials', async () => {
-  for (const [symbol, hasUser, tokens] of [
-    ['ErrGRPCInvalidAuthToken', true, ['t1', 't2', 't3']],
-    ['ErrGRPCPermissionDenied', true, ['t1', 't2', 't3']],
-    ['ErrGRPCPermissionDenied', false, [undefined]],
-    ['ErrGRPCEmptyKey', true, ['t1']],
+  for (const [name, symbol, hasUser, tokens] of [
+    ['an invalid token', 'ErrGRPCInvalidAuthToken', true, ['t1', 't2', 't3']],
+    ['a denied watch', 'ErrGRPCPermissionDenied', true, ['t1', 't2', 't3']],
+    ['a denied watch without credentials', 'ErrGRPCPermissionDenied', false, [undefined]],
+    ['an error that no token solves', 'ErrGRPCEmptyKey', true, ['t1']],
   ] as const) {
     let count = 0;
     const { members, follow } = setUp(hasUser ? { credentials: { token: () => `t${++count}` } } : {});
@@ -183,8 +194,9 @@ test('a rejected creation is repeated with two new tokens, if the client has cre
     assert.deepEqual(
       members.of(Watch).map(({ metadata, isOver }) => isOver && metadata.token),
       tokens,
+      name,
     );
-    assert.equal(end.message, statusOf(symbol).message);
+    assert.equal(end.message, statusOf(symbol).message, name);
   }
 });
 
@@ -198,7 +210,11 @@ test('progress is requested each minute, but only from releases that confirm it 
     const { requests, follow } = setUp({}, version);
     const { watch } = follow();
     await requests();
-    assert.deepEqual([watch.requestProgress(), await requests()], [isReliable, isReliable ? ['progress'] : []]);
+    assert.deepEqual(
+      [watch.requestProgress(), await requests()],
+      [isReliable, isReliable ? ['progress'] : []],
+      version,
+    );
   }
   const { requests, follow } = setUp();
   follow();
@@ -207,19 +223,19 @@ test('progress is requested each minute, but only from releases that confirm it 
 });
 
 test('a watch resumes only after a check of the history, which waits through an outage', async () => {
-  for (const [response, state] of [
-    [{ header: headerAt(5) }, 'pending'],
-    [{ header: headerAt(5, 8n) }, 'ClusterReplacedError'],
-    [statusOf('ErrGRPCPermissionDenied'), 'pending'],
+  for (const [name, response, state] of [
+    ['the same cluster', { header: headerAt(5) }, 'pending'],
+    ['another cluster', { header: headerAt(5, 8n) }, 'ClusterReplacedError'],
+    ['a denied check', statusOf('ErrGRPCPermissionDenied'), 'pending'],
   ] as const) {
     const { members, requests, send, follow } = setUp({ timeoutMs: 100 });
     const { end } = follow();
     await requests();
     members.handle(Range, () => undefined);
     await send(lost);
-    assert.deepEqual([await requests(210), members.sent(Range)], [[], ['a@50', 'a@200']]);
+    assert.deepEqual([await requests(210), members.sent(Range)], [[], ['a@50', 'a@200']], name);
     members.last(Range).respond(response);
-    assert.deepEqual([await requests(), end.state], [state === 'pending' ? ['create 2 from 6'] : [], state]);
+    assert.deepEqual([await requests(), end.state], [state === 'pending' ? ['create 2 from 6'] : [], state], name);
   }
 });
 

@@ -108,7 +108,7 @@ test('an unknown path and a method other than POST are rejected, and every route
     ['POST', '/v3/', 404, '{"code":5,"message":"Not Found"}'],
   ] as const) {
     const exchange = open(setup, method, target);
-    assert.deepEqual([exchange.status, exchange.body], [status, body]);
+    assert.deepEqual([exchange.status, exchange.body], [status, body], `${method} ${target}`);
   }
   // Unregistered methods respond with an error too. This only checks that each route has a method.
   for (const { path } of allMethods.flatMap((method) => method.http)) {

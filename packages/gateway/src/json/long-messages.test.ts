@@ -169,10 +169,10 @@ test('a stream of responses gets its single request, and a closed server gives a
 });
 
 test('a response of more than 2,048 bytes is one chunk where the protocol has chunks', async () => {
-  for (const [count, hasChunks, bytes, isStreamed] of [
-    [100, true, 2_048, false],
-    [1_000, true, 2_049, true],
-    [1_000, false, 2_049, false],
+  for (const [name, count, hasChunks, bytes, isStreamed] of [
+    ['at the limit', 100, true, 2_048, false],
+    ['above the limit', 1_000, true, 2_049, true],
+    ['above the limit, in a protocol without chunks', 1_000, false, 2_049, false],
   ] as const) {
     const { calls, open, settle } = start();
     const exchange = await open(range);
@@ -183,6 +183,7 @@ test('a response of more than 2,048 bytes is one chunk where the protocol has ch
     assert.deepEqual(
       [exchange.status, exchange.body.length, exchange.isStreamed, exchange.ended],
       [200, bytes, isStreamed, true],
+      name,
     );
   }
 });

@@ -80,28 +80,29 @@ function setUp(namespace = '') {
 }
 
 test('watchers share a watch only if they have the same parameters and the same user', () => {
-  const cases: [CreateFields, RequestMetadata, isShared: boolean][] = [
-    [{}, [], true],
-    [{}, [['x-trace', '1']], true],
-    [{}, [['token', 't']], false],
-    [{}, [['authorization', 't']], false],
-    [{}, [['hasleader', 'true']], false],
-    [{ key: utf8ToBytes('b') }, [], false],
-    [{ rangeEnd: utf8ToBytes('b') }, [], false],
-    [{ prevKv: true }, [], false],
-    [{ progressNotify: true }, [], false],
-    [{ fragment: true }, [], false],
-    [{ filters: [1] }, [], false],
+  const cases: [name: string, CreateFields, RequestMetadata, isShared: boolean][] = [
+    ['the same request', {}, [], true],
+    ['unrelated metadata', {}, [['x-trace', '1']], true],
+    ['a token', {}, [['token', 't']], false],
+    ['an authorization header', {}, [['authorization', 't']], false],
+    ['a required leader', {}, [['hasleader', 'true']], false],
+    ['another key', { key: utf8ToBytes('b') }, [], false],
+    ['a range end', { rangeEnd: utf8ToBytes('b') }, [], false],
+    ['previous values', { prevKv: true }, [], false],
+    ['progress notifications', { progressNotify: true }, [], false],
+    ['fragments', { fragment: true }, [], false],
+    ['a filter', { filters: [1] }, [], false],
   ];
-  for (const [fields, metadata, isShared] of cases) {
+  for (const [name, fields, metadata, isShared] of cases) {
     const { server, connect, open } = setUp();
     connect().watch();
     connect(metadata).watch(fields);
-    assert.deepEqual(open(), isShared ? [0] : [0, 1]);
-    assert.deepEqual(server(1).stream.options.metadata, isShared ? [] : metadata);
+    assert.deepEqual(open(), isShared ? [0] : [0, 1], name);
+    assert.deepEqual(server(1).stream.options.metadata, isShared ? [] : metadata, name);
     assert.equal(
       server(1).stream.requests.join(),
       WatchRequest.encode(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key, ...fields }) })).join(),
+      name,
     );
   }
 });
@@ -218,12 +219,13 @@ test('a compaction cancels all watchers of a watch, and frees their ids', () => 
 
 test('a watch ends at an error that would occur again, and otherwise resumes after its last revision', () => {
   const noLeader = 'etcdserver: no leader';
-  const cases: [number, string, RequestMetadata, isFinal: boolean][] = [
-    [GrpcStatus.unauthenticated, 'no', [], true],
-    [GrpcStatus.permissionDenied, 'no', [], true],
-    [GrpcStatus.unimplemented, 'no', [], true],
-    [GrpcStatus.invalidArgument, 'no', [], true],
+  const cases: [name: string, number, string, RequestMetadata, isFinal: boolean][] = [
+    ['unauthenticated', GrpcStatus.unauthenticated, 'no', [], true],
+    ['permission denied', GrpcStatus.permissionDenied, 'no', [], true],
+    ['unimplemented', GrpcStatus.unimplemented, 'no', [], true],
+    ['invalid argument', GrpcStatus.invalidArgument, 'no', [], true],
     [
+      'no leader for a watch that requires one',
       GrpcStatus.unavailable,
       noLeader,
       [
@@ -233,6 +235,7 @@ test('a watch ends at an error that would occur again, and otherwise resumes aft
       true,
     ],
     [
+      'no leader for a watch that requires none',
       GrpcStatus.unavailable,
       noLeader,
       [
@@ -241,9 +244,9 @@ test('a watch ends at an error that would occur again, and otherwise resumes aft
       ],
       false,
     ],
-    [GrpcStatus.unavailable, 'no', [['hasleader', 'true']], false],
+    ['another outage for a watch that requires a leader', GrpcStatus.unavailable, 'no', [['hasleader', 'true']], false],
   ];
-  for (const [code, message, metadata, isFinal] of cases) {
+  for (const [name, code, message, metadata, isFinal] of cases) {
     const { clock, server, connect, open } = setUp();
     const client = connect(metadata);
     client.watch({ prevKv: true });
@@ -252,8 +255,8 @@ test('a watch ends at an error that would occur again, and otherwise resumes aft
     client.take();
     server(1).fail(code, message);
     clock.advance(100);
-    assert.deepEqual([client.take(), open()], isFinal ? [[`ended ${code}`], []] : [[], [0, 2]]);
-    if (!isFinal) assert.equal(server(2).request?.startRevision, 5);
+    assert.deepEqual([client.take(), open()], isFinal ? [[`ended ${code}`], []] : [[], [0, 2]], name);
+    if (!isFinal) assert.equal(server(2).request?.startRevision, 5, name);
   }
 });
 

@@ -33,18 +33,39 @@ test('a configuration that changes can create is valid', () => {
 
 test('a configuration that no change can create is rejected with the reason', () => {
   const message = (text: string) => ({ code: 'raft/invalid-conf-change', message: text });
-  const cases: [() => void, string][] = [
-    [() => verify({ incoming: [1n, 2n] }, [1n]), 'no progress for 2'],
-    [() => verify({ incoming: [1n], learners: [2n] }, [1n]), 'no progress for 2'],
-    [() => verify({ incoming: [1n], learnersNext: [1n] }, [1n]), '1 is in LearnersNext, but not Voters[1]'],
+  const cases: [string, () => void, string][] = [
+    ['a voter without progress', () => verify({ incoming: [1n, 2n] }, [1n]), 'no progress for 2'],
+    ['a learner without progress', () => verify({ incoming: [1n], learners: [2n] }, [1n]), 'no progress for 2'],
     [
+      'a next learner that is no outgoing voter',
+      () => verify({ incoming: [1n], learnersNext: [1n] }, [1n]),
+      '1 is in LearnersNext, but not Voters[1]',
+    ],
+    [
+      'a next learner that is already a learner',
       () => verify({ incoming: [1n], outgoing: [2n], learnersNext: [2n] }, [1n], [2n]),
       '2 is in LearnersNext, but is already marked as learner',
     ],
-    [() => verify({ incoming: [1n], outgoing: [2n], learners: [2n] }, [1n], [2n]), '2 is in Learners and Voters[1]'],
-    [() => verify({ incoming: [1n], learners: [1n] }, [], [1n]), '1 is in Learners and Voters[0]'],
-    [() => verify({ incoming: [1n], learners: [2n] }, [1n, 2n]), '2 is in Learners, but is not marked as learner'],
-    [() => verify({ incoming: [1n], autoLeave: true }, [1n]), 'AutoLeave must be false when not joint'],
+    [
+      'a learner that is an outgoing voter',
+      () => verify({ incoming: [1n], outgoing: [2n], learners: [2n] }, [1n], [2n]),
+      '2 is in Learners and Voters[1]',
+    ],
+    [
+      'a learner that is an incoming voter',
+      () => verify({ incoming: [1n], learners: [1n] }, [], [1n]),
+      '1 is in Learners and Voters[0]',
+    ],
+    [
+      'a learner with the progress of a voter',
+      () => verify({ incoming: [1n], learners: [2n] }, [1n, 2n]),
+      '2 is in Learners, but is not marked as learner',
+    ],
+    [
+      'auto-leave without a joint configuration',
+      () => verify({ incoming: [1n], autoLeave: true }, [1n]),
+      'AutoLeave must be false when not joint',
+    ],
   ];
-  for (const [broken, text] of cases) assert.throws(broken, message(text));
+  for (const [name, broken, text] of cases) assert.throws(broken, message(text), name);
 });

@@ -44,14 +44,14 @@ describe('the client of other members', () => {
       members.map(({ id, name }) => [id, name]),
       [[14_627_081_221_937_520_288n, 'a']],
     );
-    for (const [status, body, headers] of [
-      [200, '[]', {}],
-      [200, 'x', { 'X-Etcd-Cluster-Id': 'c1' }],
-      [200, '[5]', { 'X-Etcd-Cluster-Id': 'c1' }],
-      [500, '[]', { 'X-Etcd-Cluster-Id': 'c1' }],
+    for (const [name, status, body, headers] of [
+      ['no cluster id', 200, '[]', {}],
+      ['a body that is no JSON', 200, 'x', { 'X-Etcd-Cluster-Id': 'c1' }],
+      ['a member that is no object', 200, '[5]', { 'X-Etcd-Cluster-Id': 'c1' }],
+      ['an error status', 500, '[]', { 'X-Etcd-Cluster-Id': 'c1' }],
     ] as const) {
       respondWith(status, body, headers);
-      await assert.rejects(outcome(client.members(url, 1000)), { code: 'peer/bad-answer' });
+      await assert.rejects(outcome(client.members(url, 1000)), { code: 'peer/bad-answer' }, name);
     }
   });
 
@@ -77,14 +77,14 @@ describe('the client of other members', () => {
       [404, '404 page not found\n', false],
     ] as const) {
       respondWith(status, body);
-      assert.equal(await outcome(client.isDowngradeEnabled(url, 1000)), expected);
+      assert.equal(await outcome(client.isDowngradeEnabled(url, 1000)), expected, body);
     }
     for (const [status, body] of [
       [200, 'maybe'],
       [500, 'failed linearized read: x\n'],
     ] as const) {
       respondWith(status, body);
-      await assert.rejects(outcome(client.isDowngradeEnabled(url, 1000)), { code: 'peer/bad-answer' });
+      await assert.rejects(outcome(client.isDowngradeEnabled(url, 1000)), { code: 'peer/bad-answer' }, body);
     }
   });
 
@@ -100,7 +100,7 @@ describe('the client of other members', () => {
       [500, '{"message":"Internal Server Error"}', 'retry'],
     ] as const) {
       respondWith(status, body);
-      assert.equal((await outcome(client.promote(url, 5n, 't.1', 1000))).kind, kind);
+      assert.equal((await outcome(client.promote(url, 5n, 't.1', 1000))).kind, kind, `${status} ${body}`);
     }
     const { method, path, headers } = network.requests[0] ?? assert.fail();
     assert.deepEqual([method, path, headers], ['POST', '/members/promote/5', { Authorization: 't.1' }]);
@@ -142,7 +142,7 @@ describe('the client of other members', () => {
     ] as const) {
       respondWith(status, `${text}\n`);
       const reason = `status ${status}: ${text}`;
-      assert.deepEqual(await outcome(client.leaseTimeToLive(url, 5n, false, 1000)), { kind: 'retry', reason });
+      assert.deepEqual(await outcome(client.leaseTimeToLive(url, 5n, false, 1000)), { kind: 'retry', reason }, text);
     }
   });
 });

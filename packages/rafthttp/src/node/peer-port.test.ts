@@ -101,12 +101,18 @@ const responseTo = (request: ClientRequest) =>
   new Promise<IncomingMessage>((resolve, reject) => request.on('response', resolve).on('error', reject));
 
 /** Sends a request and checks the response, which has these headers and only date and length in addition. */
-async function expectResponse(request: TestRequest, status: number, headers: Record<string, string>, body: string) {
+async function expectResponse(
+  request: TestRequest,
+  status: number,
+  headers: Record<string, string>,
+  body: string,
+  name = `${request.method ?? 'GET'} ${request.path}`,
+) {
   const response = await sendRequest(request);
   const { date, 'content-length': length, ...rest } = response.headers;
-  assert.deepEqual({ status: response.status, headers: rest, body: response.body }, { status, headers, body });
-  assert.ok(date !== undefined);
-  assert.equal(length, status === 204 ? undefined : String(body.length));
+  assert.deepEqual({ status: response.status, headers: rest, body: response.body }, { status, headers, body }, name);
+  assert.ok(date !== undefined, name);
+  assert.equal(length, status === 204 ? undefined : String(body.length), name);
 }
 
 function message(init: { to?: bigint; from?: bigint; type?: MessageType } = {}) {
@@ -192,7 +198,13 @@ describe('the checks of requests for raft have the order of etcd', () => {
         { 'X-Min-Cluster-Version': '4.0.0' },
       ]) {
         const headers = { ...validHeaders, ...versions, 'X-Etcd-Cluster-ID': 'other' };
-        await expectResponse({ method, path, headers }, 412, headersOfError, 'incompatible version\n');
+        await expectResponse(
+          { method, path, headers },
+          412,
+          headersOfError,
+          'incompatible version\n',
+          JSON.stringify(versions),
+        );
       }
     });
     test(`${path} closes the connection for an invalid version`, async () => {
@@ -202,7 +214,7 @@ describe('the checks of requests for raft have the order of etcd', () => {
     test(`${path} rejects requests of another cluster`, async () => {
       for (const id of ['c2', 'C1', '0c1', '']) {
         const headers = { ...validHeaders, 'X-Etcd-Cluster-ID': id };
-        await expectResponse({ method, path, headers }, 412, headersOfError, 'cluster ID mismatch\n');
+        await expectResponse({ method, path, headers }, 412, headersOfError, 'cluster ID mismatch\n', `the id "${id}"`);
       }
     });
   }
@@ -314,12 +326,12 @@ describe('POST /raft/snapshot', () => {
 
   test('an invalid message and a message of another type are rejected', async () => {
     const tooLarge = Buffer.from('0000000004000001', 'hex');
-    for (const [body, reason] of [
-      ['abc', 'unexpected EOF'],
-      [tooLarge, 'the message is too large'],
-      [Buffer.from('0000000000000001ff', 'hex'), 'message: truncated at byte 1'],
+    for (const [name, body, reason] of [
+      ['a truncated length', 'abc', 'unexpected EOF'],
+      ['a length above the limit', tooLarge, 'the message is too large'],
+      ['a truncated message', Buffer.from('0000000000000001ff', 'hex'), 'message: truncated at byte 1'],
     ] as const)
-      await expectResponse(post(body), 400, snapshotHeaders, `failed to decode raft message (${reason})\n`);
+      await expectResponse(post(body), 400, snapshotHeaders, `failed to decode raft message (${reason})\n`, name);
     await expectResponse(post(encodeSizedMessage(message())), 400, snapshotHeaders, 'wrong raft message type\n');
   });
 
@@ -386,7 +398,7 @@ describe('the other requests between members', () => {
         requests.push(`${id} ${authorization}`);
         return outcome;
       };
-      await expectResponse(post('18446744073709551615'), status, headers, body);
+      await expectResponse(post('18446744073709551615'), status, headers, body, outcome.kind);
     }
     assert.deepEqual(new Set(requests), new Set(['18446744073709551615 t.1']));
     for (const id of ['xx', '', '-1', '18446744073709551616', 'a/b'])
@@ -435,7 +447,7 @@ describe('the other requests between members', () => {
       ['peer/lagging', 408, 'waiting for node to catch up its applied index has timed out'],
     ] as const) {
       source.renewal = () => Promise.reject(new CodedError(code, 'why'));
-      await expectResponse(post(request), status, plain, `${text}\n`);
+      await expectResponse(post(request), status, plain, `${text}\n`, code);
     }
   });
 

@@ -422,14 +422,14 @@ describe('over TLS', { timeout: 60_000 }, () => {
     await arrives(unchecked, vote(1));
   });
 
-  test('only allowed common names and host names are accepted, for clients and for servers', async () => {
-    for (const [allowed, works] of [
-      [{ allowedCommonNames: ['good'] }, true],
-      [{ allowedCommonNames: ['bad'] }, false],
-      [{ allowedHostnames: ['peer.example'] }, true],
-      [{ allowedHostnames: ['127.0.0.1'] }, true],
-      [{ allowedHostnames: ['other.example'] }, false],
-    ] as const) {
+  for (const [allowed, works] of [
+    [{ allowedCommonNames: ['good'] }, true],
+    [{ allowedCommonNames: ['bad'] }, false],
+    [{ allowedHostnames: ['peer.example'] }, true],
+    [{ allowedHostnames: ['127.0.0.1'] }, true],
+    [{ allowedHostnames: ['other.example'] }, false],
+  ] as const) {
+    test(`a member with ${JSON.stringify(allowed)} ${works ? 'accepts' : 'rejects'} its peer, as a client and as a server`, async () => {
       const restricted = await open(allowed);
       for (const [dials, serves] of [
         [await open({}), restricted],
@@ -440,8 +440,8 @@ describe('over TLS', { timeout: 60_000 }, () => {
         else await failToSend(ends);
         assert.equal(ends[1].source.messages.length > 0, works);
       }
-    }
-  });
+    });
+  }
 
   test('a revoked certificate is rejected', async () => {
     const serialNumber = Buffer.from('00a1b2', 'hex');

@@ -27,39 +27,50 @@ test('the host of S3 is in the domain of the partition, also for a region that t
     ['us-isob-east-1', 'sc2s.sgov.gov'],
     ['unknown', 'amazonaws.com'],
   ] as const) {
-    assert.equal(await hostOf(t, region), `b.s3.${region}.${domain} ${region}`);
+    assert.equal(await hostOf(t, region), `b.s3.${region}.${domain} ${region}`, region);
   }
 });
 
 test('the variables and the profile choose the FIPS and dual-stack hosts of S3', async (t) => {
   const nested = (value: boolean) => `s3 =\n  use_dualstack_endpoint = ${value}`;
-  for (const [env, profile, service] of [
-    [fips, '', 's3-fips'],
-    [dualStack, '', 's3.dualstack'],
-    [{ ...dualStack, AWS_USE_FIPS_ENDPOINT: 'TRUE\n' }, '', 's3-fips.dualstack'],
-    [{}, 'use_fips_endpoint = True\nuse_dualstack_endpoint = true', 's3-fips.dualstack'],
-    [{ AWS_USE_FIPS_ENDPOINT: 'false' }, 'use_fips_endpoint = true', 's3'],
-    [{}, nested(true), 's3.dualstack'],
-    [{}, `use_dualstack_endpoint = true\n${nested(false)}`, 's3'],
-    [dualStack, nested(false), 's3.dualstack'],
+  for (const [name, env, profile, service] of [
+    ['the FIPS variable', fips, '', 's3-fips'],
+    ['the dual-stack variable', dualStack, '', 's3.dualstack'],
+    [
+      'both variables, one in upper case with a line break',
+      { ...dualStack, AWS_USE_FIPS_ENDPOINT: 'TRUE\n' },
+      '',
+      's3-fips.dualstack',
+    ],
+    [
+      'both settings in the profile',
+      {},
+      'use_fips_endpoint = True\nuse_dualstack_endpoint = true',
+      's3-fips.dualstack',
+    ],
+    ['a variable overrides the profile', { AWS_USE_FIPS_ENDPOINT: 'false' }, 'use_fips_endpoint = true', 's3'],
+    ['dual-stack in the s3 section', {}, nested(true), 's3.dualstack'],
+    ['the s3 section overrides the profile', {}, `use_dualstack_endpoint = true\n${nested(false)}`, 's3'],
+    ['a variable overrides the s3 section', dualStack, nested(false), 's3.dualstack'],
   ] as const) {
-    assert.equal(await hostOf(t, 'us-east-2', env, profile), `b.${service}.us-east-2.amazonaws.com us-east-2`);
+    assert.equal(await hostOf(t, 'us-east-2', env, profile), `b.${service}.us-east-2.amazonaws.com us-east-2`, name);
   }
   assert.equal(await hostOf(t, 'cn-north-1', dualStack), 'b.s3.dualstack.cn-north-1.amazonaws.com.cn cn-north-1');
   await assert.rejects(hostOf(t, 'cn-north-1', fips), { code: 'backup/target', message: /no FIPS endpoint/ });
 });
 
 test('the SDK gets each setting for its hosts that the user has given, and no other', () => {
-  for (const [variant, variables] of [
-    [{}, {}],
-    [{ usesFips: true }, fips],
-    [{ usesDualStack: true }, dualStack],
+  for (const [name, variant, variables] of [
+    ['no setting', {}, {}],
+    ['FIPS', { usesFips: true }, fips],
+    ['dual-stack', { usesDualStack: true }, dualStack],
     [
+      'both turned off',
       { usesFips: false, usesDualStack: false },
       { AWS_USE_FIPS_ENDPOINT: 'false', AWS_USE_DUALSTACK_ENDPOINT: 'false' },
     ],
   ] as const) {
-    assert.deepEqual(hostVariables(variant), variables);
+    assert.deepEqual(hostVariables(variant), variables, name);
   }
 });
 

@@ -32,7 +32,7 @@ describe('openStore', () => {
       ['S3://bucket/', 's3://bucket'],
       ['s3://my.bucket//a b//ü+%20@x:y/', 's3://my.bucket/a b/ü+%20@x:y'],
     ] as const) {
-      assert.equal((await openStore(target, { ...settings, env: s3.env })).location, location);
+      assert.equal((await openStore(target, { ...settings, env: s3.env })).location, location, target);
     }
     assert.equal(s3.connections, 0);
   });

@@ -40,13 +40,13 @@ test('NO_PROXY exempts domains, addresses and ranges, each with or without a por
 
 test('the login of a proxy moves from its URL into a header, and a wrong URL is rejected', () => {
   const proxyOf = (HTTP_PROXY: string) => proxyFor(new URL('http://s3.test'), { HTTP_PROXY });
-  for (const [login, expected] of [
-    ['ann:a%40b@', { 'proxy-authorization': `Basic ${btoa('ann:a@b')}` }],
-    ['ann@', { 'proxy-authorization': `Basic ${btoa('ann:')}` }],
-    ['', {}],
+  for (const [name, login, expected] of [
+    ['a user and an escaped password', 'ann:a%40b@', { 'proxy-authorization': `Basic ${btoa('ann:a@b')}` }],
+    ['a user without a password', 'ann@', { 'proxy-authorization': `Basic ${btoa('ann:')}` }],
+    ['no login', '', {}],
   ] as const) {
     const proxy = proxyOf(`http://${login}proxy.test/path`);
-    assert.deepEqual([proxy?.url.href, proxy?.headers], ['http://proxy.test/', expected]);
+    assert.deepEqual([proxy?.url.href, proxy?.headers], ['http://proxy.test/', expected], name);
   }
   for (const text of ['socks5://proxy.test', 'http://proxy.test:port'])
     assert.throws(() => proxyOf(text), { code: 'backup/target', message: /^HTTP_PROXY is not a URL/ });

@@ -38,14 +38,22 @@ test('the code of a response tells it where the status does not', () => {
 });
 
 test('the message of an error has the code, the status, an explanation and the advice', () => {
-  for (const [error, message] of [
-    [errorOf(500, ''), 'HTTP status 500'],
-    [errorOf(499, ''), 'HTTP status 499: check that the endpoint is the address of the S3 API'],
-    [errorOf(400, 'Odd', ' It fails. '), 'Odd (HTTP status 400): It fails.'],
-    [errorOf(400, 'Odd', 'It fails.', 'try this'), 'Odd (HTTP status 400): It fails; try this'],
-    [errorOf(404, 'NoSuchBucket', 'No.'), 'NoSuchBucket (HTTP status 404): the bucket does not exist'],
+  for (const [name, error, message] of [
+    ['a server error without a code', errorOf(500, ''), 'HTTP status 500'],
+    [
+      'a client error without a code',
+      errorOf(499, ''),
+      'HTTP status 499: check that the endpoint is the address of the S3 API',
+    ],
+    ['an unknown code with a text', errorOf(400, 'Odd', ' It fails. '), 'Odd (HTTP status 400): It fails.'],
+    [
+      'an unknown code with advice',
+      errorOf(400, 'Odd', 'It fails.', 'try this'),
+      'Odd (HTTP status 400): It fails; try this',
+    ],
+    ['a known code', errorOf(404, 'NoSuchBucket', 'No.'), 'NoSuchBucket (HTTP status 404): the bucket does not exist'],
   ] as const) {
-    assert.equal(error.message, message);
+    assert.equal(error.message, message, name);
   }
   assert.match(errorOf(403, 'SignatureDoesNotMatch').message, /the secret access key is wrong/);
 });

@@ -120,17 +120,21 @@ describe('a proxy', () => {
 
   it('may use TLS itself, and forwards plain HTTP without a tunnel', async (t) => {
     const { tls, AWS_CA_BUNDLE } = issueCertificate(t);
-    for (const [proxyTls, serverTls, method] of [
-      [{ tls }, tls, 'CONNECT'],
-      [{ tls }, undefined, 'PUT'],
-      [{}, undefined, 'PUT'],
+    for (const [name, proxyTls, serverTls, method] of [
+      ['HTTPS through a proxy with TLS', { tls }, tls, 'CONNECT'],
+      ['HTTP through a proxy with TLS', { tls }, undefined, 'PUT'],
+      ['HTTP through a proxy without TLS', {}, undefined, 'PUT'],
     ] as const) {
       const [s3, proxy] = [await startMock(t, serverTls), await startProxy(t, proxyTls)];
       const url = proxy.url.replace('//', '//user:hunter%402@');
       const env = { AWS_CA_BUNDLE, AWS_ENDPOINT_URL: named(s3.url), [serverTls ? 'https_proxy' : 'http_proxy']: url };
       await (await openOnMock(t, s3, { env })).write('a', content);
-      assert.deepEqual([proxy.requests[0]?.method, proxy.requests[0]?.headers['proxy-authorization']], [method, login]);
-      assert.deepEqual([s3.files.get('a'), s3.requests[0]?.headers.host], [content, new URL(named(s3.url)).host]);
+      assert.deepEqual(
+        [proxy.requests[0]?.method, proxy.requests[0]?.headers['proxy-authorization']],
+        [method, login],
+        name,
+      );
+      assert.deepEqual([s3.files.get('a'), s3.requests[0]?.headers.host], [content, new URL(named(s3.url)).host], name);
     }
   });
 

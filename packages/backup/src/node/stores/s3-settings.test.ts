@@ -61,23 +61,31 @@ describe('the settings of S3', () => {
   it('are rejected with their cause when the store opens', async (t) => {
     const s3 = await startMock(t);
     const withRole = fileWith(t, `[default]\nrole_arn = a\n${keysOf('id')}`);
-    for (const [env, message] of [
-      [noKeys, /no credentials for S3/],
-      [{ AWS_SECRET_ACCESS_KEY: ' ' }, /but AWS_SECRET_ACCESS_KEY is not/],
-      [{ AWS_SESSION_TOKEN: 'a\nb' }, /line break/],
-      [{ AWS_PROFILE: 'missing' }, /profile "missing"/],
-      [{ ...noKeys, AWS_CONFIG_FILE: withRole }, /role_arn, and needs either/],
-      [{ ...noKeys, AWS_WEB_IDENTITY_TOKEN_FILE: 'token' }, /AWS_ROLE_ARN/],
-      [{ AWS_CONFIG_FILE: temporaryDirectory(t) }, /cannot read AWS_CONFIG_FILE/],
-      [{ AWS_REGION: 'eu west' }, /region/],
-      [{ AWS_ENDPOINT_URL: 'localhost:9000' }, /starts with https:/],
-      [{ AWS_ENDPOINT_URL: 'http://a:b@localhost' }, /^AWS_ENDPOINT_URL must not contain credentials$/],
-      [{ AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: '1' }, /AWS_IGNORE_CONFIGURED_ENDPOINT_URLS/],
-      [{ AWS_ACCESS_KEY_ID: ' ' }, /but AWS_ACCESS_KEY_ID is not/],
-      [{ AWS_CA_BUNDLE: `${withRole}.missing` }, /cannot read AWS_CA_BUNDLE/],
-      [{ AWS_CA_BUNDLE: withRole }, /no certificate/],
+    for (const [name, env, message] of [
+      ['no credentials', noKeys, /no credentials for S3/],
+      ['a blank secret key', { AWS_SECRET_ACCESS_KEY: ' ' }, /but AWS_SECRET_ACCESS_KEY is not/],
+      ['a line break in the session token', { AWS_SESSION_TOKEN: 'a\nb' }, /line break/],
+      ['a missing profile', { AWS_PROFILE: 'missing' }, /profile "missing"/],
+      ['a role without source credentials', { ...noKeys, AWS_CONFIG_FILE: withRole }, /role_arn, and needs either/],
+      ['a web identity without a role', { ...noKeys, AWS_WEB_IDENTITY_TOKEN_FILE: 'token' }, /AWS_ROLE_ARN/],
+      ['a directory as the config file', { AWS_CONFIG_FILE: temporaryDirectory(t) }, /cannot read AWS_CONFIG_FILE/],
+      ['a space in the region', { AWS_REGION: 'eu west' }, /region/],
+      ['an endpoint without a scheme', { AWS_ENDPOINT_URL: 'localhost:9000' }, /starts with https:/],
+      [
+        'an endpoint with credentials',
+        { AWS_ENDPOINT_URL: 'http://a:b@localhost' },
+        /^AWS_ENDPOINT_URL must not contain credentials$/,
+      ],
+      [
+        'a variable that is neither true nor false',
+        { AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: '1' },
+        /AWS_IGNORE_CONFIGURED_ENDPOINT_URLS/,
+      ],
+      ['a blank access key id', { AWS_ACCESS_KEY_ID: ' ' }, /but AWS_ACCESS_KEY_ID is not/],
+      ['a missing CA bundle', { AWS_CA_BUNDLE: `${withRole}.missing` }, /cannot read AWS_CA_BUNDLE/],
+      ['a CA bundle without a certificate', { AWS_CA_BUNDLE: withRole }, /no certificate/],
     ] as const) {
-      await assert.rejects(openOnMock(t, s3, { env }), { code: 'backup/target', message });
+      await assert.rejects(openOnMock(t, s3, { env }), { code: 'backup/target', message }, name);
     }
   });
 

@@ -27,13 +27,18 @@ async function stsHost(t: TestContext, more: Env, lines = ''): Promise<string> {
 
 test('the host of STS follows the partition, the variables and the profile', async (t) => {
   const AWS_REGION = 'us-east-2';
-  for (const [env, profile, host] of [
-    [{ AWS_REGION: 'eusc-de-east-1' }, '', 'sts.eusc-de-east-1.amazonaws.eu'],
-    [{ AWS_REGION, AWS_USE_FIPS_ENDPOINT: 'TRUE' }, '', 'sts-fips.us-east-2.amazonaws.com'],
-    [{ AWS_REGION: 'fips-us-east-2' }, '', 'sts-fips.us-east-2.amazonaws.com'],
-    [{ AWS_REGION }, 'use_fips_endpoint = true\nuse_dualstack_endpoint = true', 'sts-fips.us-east-2.api.aws'],
-    [{ AWS_REGION }, 's3 =\n  use_dualstack_endpoint = true', 'sts.us-east-2.amazonaws.com'],
+  for (const [name, env, profile, host] of [
+    ['another partition', { AWS_REGION: 'eusc-de-east-1' }, '', 'sts.eusc-de-east-1.amazonaws.eu'],
+    ['the FIPS variable', { AWS_REGION, AWS_USE_FIPS_ENDPOINT: 'TRUE' }, '', 'sts-fips.us-east-2.amazonaws.com'],
+    ['a FIPS region', { AWS_REGION: 'fips-us-east-2' }, '', 'sts-fips.us-east-2.amazonaws.com'],
+    [
+      'FIPS and dual-stack in the profile',
+      { AWS_REGION },
+      'use_fips_endpoint = true\nuse_dualstack_endpoint = true',
+      'sts-fips.us-east-2.api.aws',
+    ],
+    ['dual-stack for S3 only', { AWS_REGION }, 's3 =\n  use_dualstack_endpoint = true', 'sts.us-east-2.amazonaws.com'],
   ] as const) {
-    assert.equal(await stsHost(t, env, profile), host);
+    assert.equal(await stsHost(t, env, profile), host, name);
   }
 });

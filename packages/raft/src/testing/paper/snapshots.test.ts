@@ -181,11 +181,15 @@ test('Figure 13, InstallSnapshot 6, as etcd does: if the log contains the last e
 });
 
 test('Figure 13, InstallSnapshot 7: if the log lacks the last entry of the snapshot, the server deletes the whole log', () => {
-  for (const log of [[1, 1], [1, 1, 1, 1, 1], []]) {
+  for (const [name, log] of [
+    ['a shorter log', [1, 1]],
+    ['a longer log of another term', [1, 1, 1, 1, 1]],
+    ['an empty log', []],
+  ] as const) {
     const server = new Peer(2n, { log, term: 2 });
     server.receive(install(1n, 2, snapshotAt(3, 2)));
-    assert.deepEqual(server.log, []);
-    assert.deepEqual([server.storage.firstIndex(), server.storage.lastIndex(), server.commit], [4, 3, 3]);
+    assert.deepEqual(server.log, [], name);
+    assert.deepEqual([server.storage.firstIndex(), server.storage.lastIndex(), server.commit], [4, 3, 3], name);
   }
 });
 

@@ -92,7 +92,7 @@ test('each field of a key is compared', async () => {
   const fields = [];
   for (const change of changes) {
     const result = await compare([{}, {}, { pairs: changed(299, change) }]);
-    assert.deepEqual(result.codes, ['critical key-mismatch 3']);
+    assert.deepEqual(result.codes, ['critical key-mismatch 3'], Object.keys(change).join());
     fields.push(/"k0299": different (\w+)/.exec(result.text)?.[1]);
   }
   assert.deepEqual(fields, ['value', 'revisions', 'revisions', 'revisions', 'lease']);
