@@ -14,7 +14,7 @@ import { testEnvironment } from './test-environment.ts';
 import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.ts';
 
 const batchFilesMax = 120;
-/** Smaller packages share their processes with each other. */
+/** In a run of a whole tier, smaller packages share their processes with each other. */
 const ownBatchFilesMin = 20;
 /**
  * The quick tests run much code for a short time, and keep all processors busy. So they save a third of their time if
@@ -35,13 +35,14 @@ const needsOwnProcess =
 /**
  * Lets the quick test files of a package share processes, because loading the package takes longer than most tests.
  * @param folder gets a file for each batch, which imports its test files
+ * @param isWholeTier is false for chosen files, because the fixtures of a large package may change their process
  */
-function batchesOf(files: string[], folder: string) {
+function batchesOf(files: string[], folder: string, isWholeTier: boolean) {
   const alone = files.filter((path) => isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8')));
   const shared = files.filter((path) => !alone.includes(path));
   const packages = shared.map((path) => packageOf(root, path));
   const groups = packages.map((name) =>
-    packages.filter((other) => other === name).length < ownBatchFilesMin ? 'others' : name,
+    isWholeTier && packages.filter((other) => other === name).length < ownBatchFilesMin ? 'others' : name,
   );
   const batches = [...new Set(groups)]
     .flatMap((name) => {
@@ -92,7 +93,8 @@ const preloads = ['limit-test-file.ts', 'overwrite-released.ts'].map(
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
 const [flags, variables] = isQuick ? [quickFlags, quickVariables] : [[], {}];
-const args = [...flags, ...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
+const batches = batchesOf(files, batchFolder, names.length === 0);
+const args = [...flags, ...preloads, '--test', ...limits, ...reporter, ...options, ...batches];
 const env = { ...testEnvironment, ...variables };
 const result = spawnSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' });
 rmSync(batchFolder, { recursive: true });
