@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Raft } from './core/raft.ts';
 import {
   ConfChangeTransition,
   ConfChangeType,
@@ -28,6 +27,7 @@ import {
 import { bytesOf } from './testing/bytes-of.ts';
 import { LocalCluster } from './testing/local-cluster.ts';
 import { indexesOf, receiversOf } from './testing/paper/peer.ts';
+import { raftOf } from './testing/raft-of.ts';
 
 const base = { electionTick: 10, heartbeatTick: 1, maxInflightMsgs: 256, random: () => 0 };
 const code = (error: RaftError | undefined) => error?.code;
@@ -288,7 +288,7 @@ test('a stored entry of an older term does not make its replacement count as sto
   const first = append(2n, 2, 2);
   append(3n, 3, 3);
   const again = append(2n, 4, 2);
-  const { raft } = raw as unknown as { readonly raft: Raft };
+  const raft = raftOf(raw);
   raw.step(first);
   assert.equal(raft.log.unstable.count, 1, 'the response of term 2 is ignored in term 4');
   raw.step(again);

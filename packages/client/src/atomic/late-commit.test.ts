@@ -24,7 +24,7 @@ const writes: Readonly<Record<string, Write>> = {
 };
 
 for (const [name, write] of Object.entries(writes)) {
-  test(`\`${name}\` commits after a slow function only without \`timeoutMs\``, async () => {
+  test(`\`${name}\` commits after a slow function only within \`timeoutMs\``, async () => {
     for (const [caseName, timeoutMs, expected] of [
       ['a timeout that ends with the function', 300, ['UnavailableError', []]],
       ['a timeout that ends after the function', 301, ['resolved', ['new']]],

@@ -143,10 +143,10 @@ export class FakeCluster {
       },
       // A stream gets no response, and lasts until the channel is closed.
       stream: () =>
-        ({
+        double<ClientStream>({
           onMessage: () => {},
           onEnd: (onEnd) => void pending.add((code, message) => onEnd(double({ code, message }))),
-        }) satisfies Partial<ClientStream> as never,
+        }),
     };
   }
 }

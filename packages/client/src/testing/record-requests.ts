@@ -1,12 +1,12 @@
 import type { TestContext } from 'node:test';
 import { Deferred } from '@quorate/base';
-import type { ClientParts } from '../client-parts.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Client } from '../index.ts';
 
 /** Counts and delays the unary calls of a client. */
 export function recordRequests(t: TestContext, client: Client) {
-  const { caller } = (client as unknown as { parts: ClientParts }).parts;
+  // biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+  const { caller } = client['parts'];
   const { mock } = t.mock.method(caller, 'send');
   return {
     count: (method?: { readonly path: string }) =>

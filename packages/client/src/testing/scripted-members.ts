@@ -1,5 +1,5 @@
 import { authpb, errors, etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
-import { ManualClock } from '@quorate/base/testing';
+import { double, ManualClock } from '@quorate/base/testing';
 import type { ClientStream, ConnectionObserver, Unprocessed } from '@quorate/transport';
 import { Client, type ClientOptions } from '../client.ts';
 import type { Channel } from '../connection/channel.ts';
@@ -180,7 +180,7 @@ export class ScriptedMembers {
         const listeners = { onMessage(_: Uint8Array) {}, onEnd(_: Status) {} };
         const { exchange, write, end } = this.begin(connection, path, options, listeners);
         const set = (changes: Partial<Exchange>) => () => void Object.assign(exchange, changes);
-        return {
+        return double<ClientStream>({
           onMessage: (onMessage: unknown) => Object.assign(listeners, { onMessage }),
           onEnd: (onEnd: unknown) => Object.assign(listeners, { onEnd }),
           write,
@@ -188,7 +188,7 @@ export class ScriptedMembers {
           pause: set({ isPaused: true }),
           resume: set({ isPaused: false }),
           cancel: () => clock.defer(() => end(new Status(GrpcStatus.Canceled, 'context canceled'))),
-        } as unknown as ClientStream;
+        });
       },
     };
   }
@@ -238,6 +238,7 @@ export class ScriptedMembers {
       const delayMs = this.delaysMs.get(endpoint);
       if (delayMs === undefined) clock.defer(serve);
       else clock.setTimer(delayMs, serve);
+      return true;
     };
     active.add(exchange);
     this.exchanges.push(exchange);

@@ -7,6 +7,7 @@ import { MemoryStorage } from '../log/memory-storage.ts';
 import type { Message } from '../message.ts';
 import { RawNode } from '../raw-node.ts';
 import { type ConfState, createConfState, type ReadState, type Snapshot } from '../state.ts';
+import { raftOf } from './raft-of.ts';
 
 /** A node of a {@link LocalCluster}, with its state machine and results. */
 export interface LocalNode {
@@ -46,7 +47,7 @@ export class LocalCluster {
         id,
         storage,
       });
-      const { raft } = raw as unknown as { readonly raft: Raft };
+      const raft = raftOf(raw);
       this.nodes.set(id, { raw, raft, storage, applied: [], confState, reads: [] });
     }
   }

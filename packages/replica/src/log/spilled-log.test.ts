@@ -21,7 +21,8 @@ async function start(writeFault?: DiskFault, unwrittenBytesMax = 1e9) {
     log.spillThrough(index);
     memory.compact(index);
   }
-  const written = () => (log as unknown as { operations: Promise<void> }).operations;
+  // biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+  const written = () => log['operations'];
   return { log, memory, twin, disk, random, written };
 }
 

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { type Logger, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { scratchDir } from '@quorate/harness';
+import { JwtTokens } from './jwt-tokens.ts';
 import { makeTokenProvider } from './node/make-token-provider.ts';
 import { SimpleTokens } from './simple-tokens.ts';
 import type { TokenProvider } from './token-provider.ts';
@@ -154,7 +155,9 @@ test('the cache of verified tokens is limited', () => {
   const tokens = make(`jwt,priv-key=${secret},sign-method=HS256`);
   const all = Array.from({ length: 1_002 }, (_, i) => issueTo(tokens, `user${i}`));
   for (const token of all) assert.ok(tokens.identify(token, 7));
-  const { verified } = tokens as unknown as { verified: Map<string, unknown> };
+  assert.ok(tokens instanceof JwtTokens);
+  // biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+  const verified = tokens['verified'];
   assert.equal(verified.size, 1_000);
   assert.equal(verified.has(all[0] as string), false);
 });

@@ -3,18 +3,14 @@ import { test } from 'node:test';
 import { nextBelow, SeededRandom } from '@quorate/base';
 import { GrantTree } from './grant-tree.ts';
 
-interface Node {
-  readonly interval: { readonly start: Uint8Array; readonly end: Uint8Array | undefined };
-  readonly isRed: boolean;
-  readonly left: Node | undefined;
-  readonly right: Node | undefined;
-}
+// biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+const rootOf = (tree: GrantTree) => tree['root'];
 
 /**
  * Checks the order and the colours below a node.
  * @returns the number of black nodes on each path to a leaf
  */
-function blackHeight(node: Node | undefined, parentIsRed: boolean, low: number, high: number): number {
+function blackHeight(node: ReturnType<typeof rootOf>, parentIsRed: boolean, low: number, high: number): number {
   if (node === undefined) return 1;
   const start = node.interval.start[0] as number;
   assert.ok(start >= low && start <= high, 'nodes stand in their order');
@@ -33,7 +29,7 @@ test('the tree of random grants is a valid red-black tree and finds each grant',
       return { start: new Uint8Array([start]), end };
     });
     const tree = new GrantTree(intervals);
-    blackHeight((tree as unknown as { root: Node | undefined }).root, true, 0, 255);
+    blackHeight(rootOf(tree), true, 0, 255);
     // No start is above this end, so the search never stops early.
     for (let key = 0; key < 256; key++) {
       const isInside = intervals.some(({ start, end }) => (start[0] as number) <= key && key < (end?.[0] ?? 256));
@@ -45,7 +41,7 @@ test('the tree of random grants is a valid red-black tree and finds each grant',
 test('a grant with an empty start stands after all others, as in etcd', () => {
   const later = { start: Uint8Array.of(5), end: Uint8Array.of(6) };
   const tree = new GrantTree([{ start: new Uint8Array(), end: Uint8Array.of(1) }, later]);
-  assert.deepEqual((tree as unknown as { root: Node }).root.left?.interval, later);
+  assert.deepEqual(rootOf(tree)?.left?.interval, later);
 });
 
 test('grants with the same start are in the order of their ends, and before etcd 3.7 in the order of insertion', () => {

@@ -63,7 +63,11 @@ test('after the last stream id, calls use a new connection and the others finish
   harness.call();
   harness.call();
   const lastId = 2 ** 31 - 3;
-  (harness.client as unknown as { state: { connection: { nextId: number } } }).state.connection.nextId = lastId;
+  // biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+  const state = harness.client['state'];
+  assert.equal(state.name, 'ready');
+  // biome-ignore lint/complexity/useLiteralKeys: the compiler checks this access to a private member.
+  state.connection['nextId'] = lastId;
   const old = harness.last;
   old.feed(settings);
   harness.clock.settle();

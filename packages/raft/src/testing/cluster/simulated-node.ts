@@ -7,6 +7,7 @@ import { type Message, MessageType } from '../../message.ts';
 import { RawNode } from '../../raw-node.ts';
 import type { Ready } from '../../ready.ts';
 import { type ConfState, type HardState, isEmptyHardState, type Snapshot, StateType } from '../../state.ts';
+import { raftOf } from '../raft-of.ts';
 import { broken } from './broken.ts';
 import type { ClusterSetup } from './cluster-setup.ts';
 import type { Invariants } from './invariants.ts';
@@ -56,7 +57,7 @@ export class SimulatedNode {
 
   /** The internal state, for the checks. */
   get raft(): Raft | undefined {
-    return this.raw === undefined ? undefined : (this.raw as unknown as { readonly raft: Raft }).raft;
+    return this.raw === undefined ? undefined : raftOf(this.raw);
   }
 
   get isLeader(): boolean {

@@ -9,6 +9,7 @@ import { RawNode } from '../../raw-node.ts';
 import { type ConfState, createConfState, type HardState, type ReadState, type StateType } from '../../state.ts';
 import type { Progress } from '../../tracker/progress.ts';
 import { bytesOf, handleReady, type LocalNode, restoreApplied } from '../local-cluster.ts';
+import { raftOf } from '../raft-of.ts';
 
 /** The initial state of a server. */
 export interface PeerInit {
@@ -144,7 +145,7 @@ export class Peer implements LocalNode {
   // State.
 
   get raft(): Raft {
-    return (this.raw as unknown as { readonly raft: Raft }).raft;
+    return raftOf(this.raw);
   }
 
   get term(): number {

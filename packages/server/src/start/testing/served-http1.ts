@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import { double, type PartOf } from '@quorate/base/testing';
 import type { HttpRequest, HttpResponse } from '@quorate/gateway';
 import type { SharedMemory } from '@quorate/transport';
 import { until } from '../../testing/local-cluster.ts';
@@ -57,14 +58,14 @@ export class ScriptedMemory {
   readonly questions: [isStarted: boolean, restBytes: number | undefined][] = [];
 
   get shared(): SharedMemory {
-    return this as unknown as SharedMemory;
+    return double<SharedMemory>(this);
   }
 
   get bytes(): number {
     return [...this.accounts].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  open(holder: MemoryHolder): unknown {
+  open(holder: MemoryHolder): PartOf<ReturnType<SharedMemory['open']>> {
     const account = {
       holder,
       bytes: 0,
