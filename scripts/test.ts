@@ -4,6 +4,8 @@
 //     npm test -- --long              the long tests (`*.long.test.ts`)
 //     npm test -- --nightly           the longest tests (`*.nightly.test.ts`)
 //     npm test -- packages/raft/src   all tests of folders, files or modules; further options go to `node --test`
+//
+// Only long tests may run `bin/quorate`. With `--bundle`, which `npm test` passes, the script bundles it for them.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -80,9 +82,13 @@ const words = process.argv.slice(2).flatMap((word, i, all) => {
 });
 const names = words.filter((word) => !word.startsWith('-'));
 const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
-const options = words.filter((word) => word.startsWith('-') && word !== `--${tier}`);
+const options = words.filter((word) => word.startsWith('-') && ![`--${tier}`, '--bundle'].includes(word));
 const files = names.length > 0 ? [...new Set(names.flatMap(testsNamed))] : testsOfTier(root, tier);
 const isQuick = !files.some(isLongTest);
+if (words.includes('--bundle') && !isQuick) {
+  const { status } = spawnSync(process.execPath, [join(import.meta.dirname, 'setup.mjs')], { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
 mkdirSync(join(root, '.build'), { recursive: true });
 const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
 const hasReporter = options.some((option) => option.startsWith('--test-reporter='));
