@@ -19,7 +19,7 @@ const batchFilesMax = 120;
 /** In a run of a whole tier, smaller packages share their processes with each other. */
 const ownBatchFilesMin = 20;
 /**
- * The quick tests run much code for a short time, and keep all processors busy. So they save a third of their time if
+ * The quick tests run much code for a short time, and keep all processors busy. So they save a quarter of their time if
  * V8 optimizes less code and collects less often. The long tests and the suites run with the defaults.
  */
 const quickFlags = [
@@ -28,8 +28,6 @@ const quickFlags = [
   '--external-memory-accounted-in-global-limit',
   '--initial-old-space-size=512',
 ];
-/** With huge pages, the many new buffers of the tests cause fewer page faults. */
-const quickVariables = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' };
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
   /^(?:before|after)Each\(|^process\.env\.\w+ =|Reflect\.deleteProperty|setFlagsFromString|syncBuiltinESMExports|memoryUsage|getActiveResourcesInfo/m;
@@ -98,10 +96,9 @@ const limits = [`--test-concurrency=${availableParallelism() + (isQuick ? 2 : 1)
 const preloads = ['limit-test-file.ts', 'overwrite-released.ts'].map(
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
-const [flags, variables] = isQuick ? [quickFlags, quickVariables] : [[], {}];
+const flags = isQuick ? quickFlags : [];
 const batches = batchesOf(files, batchFolder, names.length === 0);
 const args = [...flags, ...preloads, '--test', ...limits, ...reporter, ...options, ...batches];
-const env = { ...testEnvironment, ...variables };
-const result = spawnSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' });
+const result = spawnSync(process.execPath, args, { cwd: root, env: testEnvironment, stdio: 'inherit' });
 rmSync(batchFolder, { recursive: true });
 process.exit(result.status ?? 1);
