@@ -3,7 +3,7 @@
 import type { Mutation } from './edit.ts';
 import { edit } from './edit.ts';
 
-const test = 'server/src/services/readers.test.ts';
+const test = 'server/src/services/readers.long.test.ts';
 
 export const readers: Mutation[] = [
   {

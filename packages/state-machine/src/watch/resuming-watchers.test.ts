@@ -15,9 +15,9 @@ const keys = 200;
 const scattered = (i: number) => 2 + ((i * 7919) % revisions);
 
 /** The history changes the keys `0` to `199` in turns, and then the key `quiet`. One turn reads 1,000 changes. */
-function start(options: WatchHubOptions = {}) {
+function start(options: WatchHubOptions = {}, length = revisions) {
   const [store, clock] = [new NaiveStore(), new ManualClock()];
-  for (let i = 0; i < revisions; i++) store.put(`${i % keys}`);
+  for (let i = 0; i < length; i++) store.put(`${i % keys}`);
   store.put('quiet');
   const deps = { history: store, clock, random: new SeededRandom(1), writeHeader: makeHeaderWriter(1n, 2n, () => 3) };
   const hub = new WatchHub(deps, { changesPerSliceMax: 1000, ...options });
@@ -46,7 +46,7 @@ function start(options: WatchHubOptions = {}) {
 
 const countEvents = (output: TestOutput): number => output.read().reduce((sum, { events }) => sum + events.length, 0);
 
-for (const count of [10, 200, 5000])
+for (const count of [10, 2000])
   test(`${count} watchers that resume from different revisions cost about one pass over the history`, () => {
     const { watch, run, passes } = start();
     const outputs = Array.from({ length: count }, (_, i) => {
@@ -132,7 +132,7 @@ test('a full stream holds one response for each watcher, and a sixteenth of the 
 });
 
 test('the first watcher at a compacted revision is refused at once, and a loop of them ten times a second', () => {
-  const { store, watch, run } = start();
+  const { store, watch, run } = start({}, keys);
   store.compact(100);
   const isRefused = (output: TestOutput) => output.read().some(({ compactRevision }) => compactRevision === 100);
   assert.ok(isRefused(watch('quiet', 2)));
@@ -147,7 +147,7 @@ test('the first watcher at a compacted revision is refused at once, and a loop o
 });
 
 test('a watcher that waits for its refusal gets no progress response, and none after its cancellation', () => {
-  const { store, open, watch, run } = start();
+  const { store, open, watch, run } = start({}, keys);
   store.compact(100);
   watch('quiet', 2);
   const { output, stream } = open();

@@ -1,5 +1,5 @@
 import { writeVarint } from '@quorate/api';
-import { copyBytes, latin1ToBytes } from '@quorate/base';
+import { copyBytes, writeLatin1 } from '@quorate/base';
 import {
   type ChangeObserver,
   type ChangeVisitor,
@@ -125,8 +125,7 @@ export function encodeKeyValue(key: string, create: number, mod: number, version
   const writeText = (tag: number, text: string) => {
     scratch[at++] = tag;
     at = writeVarint(text.length, scratch, at);
-    scratch.set(latin1ToBytes(text), at);
-    at += text.length;
+    at = writeLatin1(text, scratch, at);
   };
   const writeNumber = (tag: number, number: number) => {
     if (number === 0) return;
