@@ -1,3 +1,5 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
 import { Bucket, type BucketPages, type ReadableBucket } from './bucket.ts';
 import { bboltError } from './errors.ts';
 import { locateValue, type StoredValue } from './locate-value.ts';
