@@ -57,8 +57,7 @@ stage_platforms() {
   need_etcd
   export QUORATE_ALL_INPUTS=1
   online npm run -s package -- --test-runners
-  need_debian wine mmdebstrap patchelf /usr/share/doc/python3-pip:python3-pip qemu-s390x:qemu-user \
-    /usr/s390x-linux-gnu/lib/libstdc++.so.6:libstdc++6-s390x-cross \
+  need_debian mmdebstrap patchelf /usr/share/doc/python3-pip:python3-pip qemu-aarch64:qemu-user \
     /usr/aarch64-linux-gnu/lib/libstdc++.so.6:libstdc++6-arm64-cross \
     /usr/aarch64-linux-gnu/lib/libatomic.so.1:libatomic1-arm64-cross
   online node scripts/platforms/main.ts --packed

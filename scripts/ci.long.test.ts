@@ -11,7 +11,7 @@ const skip = process.platform === 'win32' && 'Windows has no sh';
 
 const installed = `etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock mkfs.ext4 script pgrep ip busybox
   systemd-analyze lintian go helm actionlint prometheus promtool protoc kube-apiserver kubectl micromamba cp
-  mmdebstrap systemd-nspawn kubelet coredns weed cc qemu-s390x apt-get`;
+  mmdebstrap systemd-nspawn kubelet coredns weed cc qemu-aarch64 apt-get`;
 const print = 'echo "$NODE_EXTRA_CA_CERTS:$QUORATE_NO_SKIPS: $*"';
 
 /** @param stubs the shell code of programs by their names; undefined if missing */
