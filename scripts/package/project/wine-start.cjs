@@ -9,6 +9,5 @@ for (const file of globSync('node_modules/.bin/*.cmd'))
 
 const output = openSync('wine.log', 'w');
 process.env.PATH = [join(__dirname, 'node_modules', '.bin'), dirname(process.execPath), process.env.PATH].join(';');
-process.env.NODE_OPTIONS = `--require ${JSON.stringify(join(__dirname, 'wine-preload.cjs'))}`;
 const options = { stdio: ['ignore', output, output], timeout: 120_000 };
 process.exitCode = spawnSync(process.execPath, process.argv.slice(2), options).status ?? 1;
