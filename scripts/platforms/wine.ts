@@ -1,5 +1,5 @@
 // Installs the Wine of Debian 13. Node.js 26 cannot reserve its memory under the Wine 8 of Debian 12.
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createProject, run } from '../package/commands.ts';
 import { toolFolder } from './tools.ts';
@@ -26,6 +26,8 @@ async function install(): Promise<void> {
   renameSync(join(programs, 'wineserver64'), join(programs, 'wineserver'));
   const loader = ['--set-interpreter', join(libraries, 'ld-linux-x86-64.so.2')];
   await run(programs, ['patchelf', ...loader, '--force-rpath', '--set-rpath', libraries, 'wine64', 'wineserver']);
+  // The server looks for its tables one folder deeper than the other programs.
+  symlinkSync('.', join(folder, 'debian/usr/share/wine/wine'));
   await start(folder, ['winecfg', '-v', 'win10']);
 }
 
