@@ -9,13 +9,13 @@ const bugs: Omit<Mutation, 'seeds'>[] = [
   {
     name: 'transaction reads without a quorum',
     why: 'A member that is cut off returns a stale value to a linearizable transaction that only reads.',
-    detectedAt: 4,
+    detectedAt: 5,
     edits: [edit('services/txn.ts', 'isSerializableTxn(request) || source.reads.isReadable()', 'true')],
   },
   {
     name: 'range stream reads without a quorum',
     why: 'A member that is cut off returns stale keys to a linearizable RangeStream.',
-    detectedAt: 4,
+    detectedAt: 5,
     edits: [edit('services/range.ts', 'if (request.serializable) stream();', 'if (true)\nstream();')],
   },
   {
@@ -53,7 +53,7 @@ const bugs: Omit<Mutation, 'seeds'>[] = [
   {
     name: 'resignation compares nothing',
     why: 'A call for an ended candidacy deletes the key of a later candidacy.',
-    detectedAt: 2,
+    detectedAt: 4,
     edits: [
       edit(
         'concurrency/election.ts',
@@ -65,7 +65,7 @@ const bugs: Omit<Mutation, 'seeds'>[] = [
   {
     name: 'proclamation of an ended candidacy succeeds',
     why: 'A former leader believes that it has written a value.',
-    detectedAt: 2,
+    detectedAt: 4,
     edits: [edit('concurrency/election.ts', 'if (!succeeded)', 'if (false)')],
   },
   {

@@ -23,7 +23,7 @@ export const autopilotModel: Mutation[] = [
   {
     name: 'token is not checked',
     why: 'Anyone who reaches the peer port gets all data.',
-    detectedAt: 89,
+    detectedAt: 8,
     edits: [edit('members/credentials.ts', 'deps.joinToken.verify(signedText(request), request.signature)', 'true')],
   },
   {
@@ -41,7 +41,7 @@ export const autopilotModel: Mutation[] = [
   {
     name: 'outvoted member continues',
     why: 'A member whose keys differ from the keys of the majority serves a damaged value forever.',
-    detectedAt: 3,
+    detectedAt: 1,
     edits: [edit('members/judge-hashes.ts', 'majority !== undefined', 'false')],
   },
   {
@@ -98,49 +98,49 @@ export const autopilotModel: Mutation[] = [
   {
     name: 'a moved member sends at once',
     why: 'A copy of a directory acknowledges entries in the name of its original.',
-    detectedAt: 4,
+    detectedAt: 3,
     edits: [edit('address/copy-check.ts', 'if (this.isMoved || this.isIndirect)', 'if (false)')],
   },
   {
     name: 'a moved member needs no witness',
     why: 'A copy whose network is late takes its original for dead.',
-    detectedAt: 1,
+    detectedAt: 6,
     edits: [edit('address/find-twin.ts', 'isConnected ? undefined', 'true ? undefined')],
   },
   {
     name: 'a moved member ignores the connections of others',
     why: 'A copy that does not reach its original takes the original for dead.',
-    detectedAt: 1,
+    detectedAt: 6,
     edits: [edit('address/find-twin.ts', 'witness !== undefined', 'false')],
   },
   {
     name: 'a member accepts a sender at any address',
     why: 'The old machine of a moved member votes with its old log.',
-    detectedAt: 1,
+    detectedAt: 4,
     edits: [edit('address/copy-check.ts', 'this.knownUrls(senderId)', '[]')],
   },
   {
     name: 'a dead voter needs no replacement',
     why: 'A cluster that an operator has grown shrinks when a voter is down.',
-    detectedAt: 1,
+    detectedAt: 2,
     edits: [edit('members/decide-removal.ts', '< death.votersMin', '< 0')],
   },
   {
     name: 'a dead voter is judged by the leader alone',
     why: 'A voter that is only cut off from the leader is removed.',
-    detectedAt: 1,
+    detectedAt: 5,
     edits: [edit('members/silent-voters.ts', 'if (!report)', 'if (!report || report.silentMs === 0)')],
   },
   {
     name: 'a dead voter is replaced by a repaired one',
     why: 'A death during a repair shrinks the cluster.',
-    detectedAt: 5,
+    detectedAt: 2,
     edits: [edit('members/silent-voters.ts', '+ this.returning.length', '')],
   },
   {
     name: 'a dead voter repairs itself after its removal',
     why: 'A removed machine with damaged files becomes a further voter.',
-    detectedAt: 2,
+    detectedAt: 3,
     edits: [edit('start/place-search.ts', 'this.wasRemovedAsDead(repairs)', 'false')],
   },
 ].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

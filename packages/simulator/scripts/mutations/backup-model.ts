@@ -92,7 +92,7 @@ export const backupModel: Mutation[] = [
   {
     name: 'stop does not wait for users',
     why: 'The job does not save a change of users that happened shortly before SIGTERM.',
-    detectedAt: 1,
+    detectedAt: 2,
     edits: [edit('job/open-timeline.ts', 'Math.min(writer.savedUntilMs, snapshots.usersMs)', 'writer.savedUntilMs')],
   },
 ].map((mutation) => ({ ...mutation, name: `backup: ${mutation.name}`, seeds: 200, model: 'backup' }));

@@ -19,7 +19,7 @@ const bugs = [
   {
     name: 'watch compares only id and revision',
     why: 'The watch does not detect a restore if the restored cluster has already reached a higher revision.',
-    detectedAt: 3,
+    detectedAt: 1,
     edits: [edit('watch/seen-history.ts', 'if (change === undefined)', 'if (true)')],
   },
   {
@@ -31,7 +31,7 @@ const bugs = [
   {
     name: 'write waits only a second for a watch',
     why: 'If the cluster has no leader for more than a second, the client sends a write before its watch exists. The watch misses the write.',
-    detectedAt: 10,
+    detectedAt: 8,
     edits: [
       edit(
         'watch/watch.ts',
@@ -43,7 +43,7 @@ const bugs = [
   {
     name: 'holder ignores the deletion of its key',
     why: 'The old and the new holder both believe that they have the lock.',
-    detectedAt: 5,
+    detectedAt: 8,
     edits: [edit('locks/guard-key.ts', "lose('was deleted');", ';')],
   },
   {

@@ -8,7 +8,7 @@ export const client: Mutation[] = [
     name: 'client trusts an expired lease',
     why: 'The client believes that it holds a lock, but another client holds the lock now.',
     seeds: 60,
-    detectedAt: 2,
+    detectedAt: 9,
     edits: [edit('leases/lease.ts', 'this.ttl * 1000 - elapsedMs', 'this.ttl * 4000 - elapsedMs')],
   },
   {

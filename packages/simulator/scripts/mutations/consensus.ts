@@ -44,15 +44,15 @@ export const consensus: Mutation[] = [
     name: 'read index before the first commit of a term',
     why: 'A new leader may not know yet which entries its predecessor committed.',
     seeds: 700,
-    detectedAt: 107,
+    detectedAt: 23,
     edits: [edit('core/read-index.ts', 'if (!hasCommittedInTerm(raft)) {\n    // Earlier', 'if (false) {\n// Earlier')],
   },
   {
     name: 'read index context is reused',
     why: 'A late response to an earlier read request counts as the response to the current request. The current request needs a higher index.',
-    seeds: 20,
+    seeds: 100,
     script: 'stale-leader',
-    detectedAt: 1,
+    detectedAt: 60,
     edits: [
       edit(
         'loop/replica-loop.ts',

@@ -14,19 +14,19 @@ export const disks: Mutation[] = [
   {
     name: 'page is not checked',
     why: 'A read returns a damaged value.',
-    detectedAt: 21,
+    detectedAt: 19,
     edits: [edit('src/pager.ts', 'this.verify(id, target);', '')],
   },
   {
     name: 'page of a scan is not checked',
     why: 'A start or a defragmentation takes over a damaged value.',
-    detectedAt: 21,
+    detectedAt: 19,
     edits: [edit('src/read-ahead-pages.ts', '!pager.isIntact(id, bytes)', 'false')],
   },
   {
     name: 'page of a snapshot is not checked',
     why: 'A saved snapshot has a damaged page.',
-    detectedAt: 89,
+    detectedAt: 535,
     edits: [edit('src/image.ts', 'await source.verify(firstId, slots, used);', '')],
   },
   {
@@ -38,7 +38,7 @@ export const disks: Mutation[] = [
   {
     name: 'digest is not checked',
     why: 'Without the checksum file, a damaged page gets a new checksum.',
-    detectedAt: 270,
+    detectedAt: 291,
     edits: [edit('src/load-checksums.ts', 'stamp !== undefined && stamp.digest !== digest', 'false')],
   },
   {
@@ -179,13 +179,13 @@ export const disks: Mutation[] = [
   {
     name: 'log of a checkpoint is purged',
     why: 'The older checkpoint is intact, but the entries after it are gone.',
-    detectedAt: 3,
+    detectedAt: 109,
     edits: [edit('member/database-snapshots.ts', 'this.deps.state.backend.protection?.keptIndex', 'undefined')],
   },
   {
     name: 'scrubber does not write a page again',
     why: 'The damage stays on the disk until the good copy is gone.',
-    detectedAt: 126,
+    detectedAt: 187,
     edits: [edit('src/scrub-pages.ts', '// A sync here', 'return copy; //')],
   },
   {

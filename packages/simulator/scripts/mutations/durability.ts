@@ -177,7 +177,7 @@ export const durability: Mutation[] = [
     name: 'defragmentation loses the running batch',
     why: 'The new file lacks writes that are committed to the old file during the copy.',
     seeds: 100,
-    detectedAt: 6,
+    detectedAt: 1,
     edits: [edit('backend/bbolt-backend.ts', 'await this.frozenCommitted();\n      this.writable();', '')],
   },
   {
@@ -197,8 +197,8 @@ export const durability: Mutation[] = [
   {
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
-    seeds: 50,
-    detectedAt: 6,
+    seeds: 100,
+    detectedAt: 55,
     edits: [edit('backend/bbolt-backend.ts', 'this.pause = done.promise;', '')],
   },
 ];

@@ -15,13 +15,13 @@ export const histories: Mutation[] = [
   {
     name: 'requests of another instance are served',
     why: 'A cluster that was started without its volumes exchanges log entries with members that have the real volumes.',
-    detectedAt: 9,
+    detectedAt: 1,
     edits: [edit('instance/instance-handler.ts', 'areCompatible(instance.current, other)', 'true')],
   },
   {
     name: 'restored member adopts any id',
     why: 'A restored member joins the members from before the restore, which undoes the restore.',
-    detectedAt: 25,
+    detectedAt: 14,
     edits: [edit(judge, "origin !== 'restored'", 'true')],
   },
   {
@@ -33,7 +33,7 @@ export const histories: Mutation[] = [
   {
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its instance id waits forever, although its log matches the logs of its peers.',
-    detectedAt: 6,
+    detectedAt: 5,
     edits: [edit(judge, "log === 'same'", 'false')],
   },
   {
@@ -45,7 +45,7 @@ export const histories: Mutation[] = [
   {
     name: 'id is proposed while a member is silent',
     why: 'A member already has an instance id, but does not respond. The cluster chooses a second id, and then refuses that member.',
-    detectedAt: 60,
+    detectedAt: 12,
     edits: [edit('instance/instance-monitor.ts', 'id === memberId || reports.some(', 'true || reports.some(')],
   },
   {
@@ -69,7 +69,7 @@ export const histories: Mutation[] = [
   {
     name: 'refused join token keeps the id',
     why: 'A process whose join token was refused still takes the id of a member that is down.',
-    detectedAt: 20,
+    detectedAt: 46,
     edits: [edit(recognize, 'statuses.length > 0 &&', 'false &&')],
   },
   {

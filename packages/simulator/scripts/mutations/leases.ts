@@ -15,7 +15,7 @@ export const leases: Mutation[] = [
     name: 'expired lease is renewed',
     why: 'The log already contains the revocation of the lease. So the client loses a lease that it has just renewed.',
     seeds: 450,
-    detectedAt: 59,
+    detectedAt: 245,
     edits: [
       edit(
         'lease/lease-expiry.ts',
@@ -40,8 +40,8 @@ export const leases: Mutation[] = [
   {
     name: 'old leader revokes leases after its demotion',
     why: 'The old leader still uses the expiry times from its term. Its revocations are forwarded to the new leader.',
-    seeds: 20,
-    detectedAt: 5,
+    seeds: 100,
+    detectedAt: 33,
     edits: [edit('member/leadership.ts', 'if (!role.isLeader) this.deps.expiry.demote();', '')],
   },
   {

@@ -14,7 +14,7 @@ export const membership: Mutation[] = [
     name: 'membership comes from two sources',
     why: 'After a restart, Raft has the voters of the last snapshot, but the database also contains later membership changes.',
     seeds: 200,
-    detectedAt: 55,
+    detectedAt: 12,
     edits: [
       edit(
         'bootstrap/start-point.ts',
@@ -34,7 +34,7 @@ export const membership: Mutation[] = [
     name: 'snapshot contains a later membership',
     why: 'The member list of the snapshot is newer than its database. So the receiver applies some membership changes twice.',
     seeds: 200,
-    detectedAt: 45,
+    detectedAt: 117,
     edits: [
       edit(
         'member/outgoing-snapshot.ts',

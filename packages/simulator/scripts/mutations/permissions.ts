@@ -22,7 +22,7 @@ export const permissions: Mutation[] = [
     name: 'auth store keeps the old database after a snapshot',
     why: 'The member reads users and roles from a database that nobody updates any more.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 3,
     edits: [edit('member/member-state.ts', 'this.auth.restore(backend);', '')],
   },
   {

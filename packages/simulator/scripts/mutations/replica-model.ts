@@ -7,13 +7,13 @@ export const replicaModel: Mutation[] = [
   {
     name: 'repeated batch is applied again',
     why: 'A command that the old leader had stored is applied twice.',
-    detectedAt: 1,
+    detectedAt: 2,
     edits: [edit('state/node-sessions.ts', 'sequence === session.sequence + 1', 'sequence <= session.sequence + 1')],
   },
   {
     name: 'batch overtakes a lost one',
     why: 'A batch is lost, and the next batch is applied. The commands of the lost batch then count as applied.',
-    detectedAt: 3,
+    detectedAt: 1,
     edits: [edit('state/node-sessions.ts', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
   },
   {
@@ -37,7 +37,7 @@ export const replicaModel: Mutation[] = [
   {
     name: 'wiped node counts as complete',
     why: 'The node votes and acknowledges entries, although it has lost its log.',
-    detectedAt: 2,
+    detectedAt: 3,
     edits: [edit('library/open-files.ts', "? 'unverified' :", "? 'complete' :")],
   },
   {
@@ -61,7 +61,7 @@ export const replicaModel: Mutation[] = [
   {
     name: 'machine with a stored position applies before the sync',
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
-    detectedAt: 74,
+    detectedAt: 36,
     edits: [edit('loop/raft-node.ts', 'options.appliesAfterSync !== true', 'true')],
   },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));

@@ -83,25 +83,25 @@ export const slowMembers: Mutation[] = [
   {
     name: 'lease bound: followers replace etcd early',
     why: 'etcd renews leases for up to two election timeouts, and its successor adds only one.',
-    detectedAt: 190,
+    detectedAt: 15,
     edits: [edit('member/peer-request-handler.ts', 'this.deps.releases.isQuorate(id)', 'true')],
   },
   {
     name: 'lease bound: returned majority adds no time',
     why: 'Restarted followers elect a leader early, while etcd still renews leases.',
-    detectedAt: 20,
+    detectedAt: 470,
     edits: [edit('member/leadership.ts', 'this.etcdMarginMs = this.savedElectionMs();', '')],
   },
   {
     name: 'lease bound: Quorate alone keeps the time for etcd',
     why: 'After a restart of all members, the lock of a dead client stays longer than with etcd.',
-    detectedAt: 5,
+    detectedAt: 10,
     edits: [edit('member/leadership.ts', 'expiry.shortenEstimates(this.etcdMarginMs);', '')],
   },
   {
     name: 'lease bound: reported lease adopts its old time',
     why: 'The new leader reports its estimate, and then ends the lease sooner.',
-    detectedAt: 10,
+    detectedAt: 80,
     edits: [edit('lease/lease-expiry.ts', 'Math.max(expiryMs, lease.reportedMs)', 'expiryMs')],
   },
   {
@@ -119,13 +119,13 @@ export const slowMembers: Mutation[] = [
   {
     name: 'lease bound: leader ignores its offer to etcd',
     why: 'etcd drops the added time at its first renewal, so a later renewal at the former leader has no effect.',
-    detectedAt: 15,
+    detectedAt: 105,
     edits: [edit('services/leader-leases.ts', '!releases.areAllQuorate()', 'false')],
   },
   {
     name: 'lease bound: renewal ignores a proposed checkpoint',
     why: 'The next leader uses the remaining time from before the renewal.',
-    detectedAt: 25,
+    detectedAt: 35,
     edits: [edit('lease/lease-expiry.ts', ' || lease.pendingCheckpointSeconds > 0', '')],
   },
   {
@@ -213,7 +213,7 @@ export const slowMembers: Mutation[] = [
   {
     name: 'proposal is repeated after a snapshot',
     why: 'The snapshot already has the effect of the proposal.',
-    detectedAt: 11,
+    detectedAt: 46,
     edits: [edit('loop/proposer.ts', 'this.sent.dropBefore(endSequence);', '')],
   },
   {
@@ -273,4 +273,4 @@ export const slowMembers: Mutation[] = [
     detectedAt: 56,
     edits: [edit('member/stall-monitor.ts', 'this.handOver();', ';')],
   },
-].map((mutation) => ({ ...mutation, name: `slow members: ${mutation.name}`, seeds: 300, isSlow: true }));
+].map((mutation) => ({ ...mutation, name: `slow members: ${mutation.name}`, seeds: 600, isSlow: true }));

@@ -8,7 +8,7 @@ export const snapshots: Mutation[] = [
     name: 'snapshot is recorded before the database commit',
     why: 'The member deletes log entries whose writes are not committed in the database. After a crash, the member needs these entries.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 20,
     edits: [edit('member/database-snapshots.ts', 'await backend.commit();', '')],
   },
   {
@@ -23,7 +23,7 @@ export const snapshots: Mutation[] = [
     name: 'snapshot is acknowledged before it is durable',
     why: 'The leader counts the entries of the snapshot as stored on the follower, but a crash of the follower removes them.',
     seeds: 300,
-    detectedAt: 3,
+    detectedAt: 5,
     edits: [
       edit(
         'loop/replica-loop.ts',

@@ -31,7 +31,7 @@ export const store: Mutation[] = [
     name: 'failed transaction keeps some writes',
     why: 'A range at a compacted or future revision makes the transaction fail, but the earlier writes of the transaction remain.',
     seeds: 20,
-    detectedAt: 9,
+    detectedAt: 1,
     edits: [
       edit('mvcc/txn.ts', 'error = precheckRange(run, requestRange.revision);', 'error = undefined;'),
       edit(
@@ -73,7 +73,7 @@ export const store: Mutation[] = [
     name: 'compaction is lost in a crash',
     why: 'After a restart, the member serves revisions whose data it has partly deleted.',
     seeds: 50,
-    detectedAt: 1,
+    detectedAt: 14,
     edits: [
       edit(
         'mvcc/store.ts',
@@ -86,7 +86,7 @@ export const store: Mutation[] = [
     name: 'compaction removes the tombstone at its revision',
     why: 'A watch that starts at the revision of the compaction never receives the delete event of that revision.',
     seeds: 250,
-    detectedAt: 137,
+    detectedAt: 74,
     edits: [
       edit('key-index/key-index.ts', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
       edit(
@@ -123,7 +123,7 @@ export const store: Mutation[] = [
     name: 'key keeps the lease of an earlier put',
     why: 'When the earlier lease expires, the member deletes a key that has another lease now.',
     seeds: 20,
-    detectedAt: 5,
+    detectedAt: 8,
     edits: [edit('mvcc/store.ts', 'if (from !== 0n) leases.detach(from, key);', '')],
   },
 ];

@@ -28,7 +28,7 @@ export const watches: Mutation[] = [
     name: 'watch from the current revision misses it',
     why: 'A watch that starts at the newest revision does not receive the events of that revision.',
     seeds: 50,
-    detectedAt: 3,
+    detectedAt: 2,
     edits: [
       edit(
         'watch/watch-hub.ts',
@@ -88,7 +88,7 @@ export const watches: Mutation[] = [
     name: 'compacted watch continues',
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
-    detectedAt: 7,
+    detectedAt: 8,
     edits: [edit('watch/watch-hub.ts', 'if (watcher.nextRevision < history.compactRevision)', 'if (false)')],
   },
   {
@@ -108,7 +108,7 @@ export const watches: Mutation[] = [
     name: 'watch skips the events of a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date misses the events in that snapshot.',
     seeds: 50,
-    detectedAt: 11,
+    detectedAt: 15,
     edits: [
       edit(
         'watch/watch-hub.ts',
@@ -128,7 +128,7 @@ export const watches: Mutation[] = [
     name: 'watches keep the old store after a snapshot',
     why: 'The watches read the old database, which gets no more changes.',
     seeds: 20,
-    detectedAt: 5,
+    detectedAt: 2,
     edits: [edit('member/build/requests.ts', 'hub.restore(state.store);', '')],
   },
 ];
