@@ -91,7 +91,8 @@ test('free-space frees the members that respond, and fails because of an unreach
 test('free-space works with TLS, needs the role root, and can be repeated', async (t) => {
   const [authority, folder] = [new Authority(), new CertificateFolder()];
   t.after(() => folder.remove());
-  const flags = { 'quota-backend-bytes': quotaBytes, 'bcrypt-cost': 4 };
+  // An embedded member would otherwise compact, and end the alarm before the command does.
+  const flags = { 'quota-backend-bytes': quotaBytes, 'bcrypt-cost': 4, 'auto-compaction-retention': 0 };
   const member = await startInMemory(t, {
     clientUrls: ['https://127.0.0.1:0'],
     clientTls: authority.issueFiles(folder),

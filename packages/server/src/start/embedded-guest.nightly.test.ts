@@ -35,6 +35,7 @@ for (const worker of [false, true]) {
 
 test('a program continues if nobody reads the problems of its member', async () => {
   const child = runProgram(`
+    import { insideOf } from ${JSON.stringify(import.meta.resolve('./member-inside.ts'))};
     const member = await startQuorate({ inMemory: true, flags: { 'quota-backend-bytes': 1e6 } });
     await new Promise((resolve) => process.stdin.once('data', resolve));
     for (const message of ['one', 'two', 'three']) {
