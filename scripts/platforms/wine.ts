@@ -14,7 +14,17 @@ export async function runInWine(cwd: string, args: string[]): Promise<void> {
     await install();
     writeFileSync(stamp, '');
   }
-  await start(cwd, args);
+  const variables = {
+    // The prefix has a link to the root folder, which the linter would follow in the checkout.
+    WINEPREFIX: join(cwd, 'wine-prefix'),
+    WINEDEBUG: '-all',
+    WINEDLLOVERRIDES: 'mscoree,mshtml=',
+    // An extraction does not run the package's script, which copies zlib1.dll from this folder.
+    WINEPATH: `Z:${join(folder, 'debian/usr/x86_64-w64-mingw32/lib')}`,
+  };
+  // The services of Wine would keep a pipe open for some seconds.
+  const line = 'exec "$@" </dev/null >/dev/null 2>&1';
+  await run(cwd, ['sh', '-c', line, 'sh', join(programs, 'wine64'), ...args], variables);
 }
 
 async function install(): Promise<void> {
@@ -28,18 +38,4 @@ async function install(): Promise<void> {
   await run(programs, ['patchelf', ...loader, '--force-rpath', '--set-rpath', libraries, 'wine64', 'wineserver']);
   // The server looks for its tables one folder deeper than the other programs.
   symlinkSync('.', join(folder, 'debian/usr/share/wine/wine'));
-  await start(folder, ['winecfg', '-v', 'win10']);
-}
-
-async function start(cwd: string, args: string[]): Promise<void> {
-  const variables = {
-    WINEPREFIX: join(folder, 'prefix'),
-    WINEDEBUG: '-all',
-    WINEDLLOVERRIDES: 'mscoree,mshtml=',
-    // An extraction does not run the package's script, which copies zlib1.dll from this folder.
-    WINEPATH: `Z:${join(folder, 'debian/usr/x86_64-w64-mingw32/lib')}`,
-  };
-  // The services of Wine would keep a pipe open for some seconds.
-  const line = 'exec "$@" </dev/null >/dev/null 2>&1';
-  await run(cwd, ['sh', '-c', line, 'sh', join(programs, 'wine64'), ...args], variables);
 }
