@@ -1,6 +1,6 @@
 // Prepares a checkout with only Node.js and npm: installs the dependencies when the lock file has changed, and bundles
-// `bin/quorate`, except with `--no-bundle`. The npm scripts run this script first. It is JavaScript, so that an old
-// Node.js reaches the check.
+// `bin/quorate`. `--no-bundle` omits the bundle. The npm scripts run this script first. It is JavaScript, so that an
+// old Node.js reaches the check.
 import '../packages/cli/bin/check-node.cjs';
 
 const { buildOrExit, install } = await import('./checkout.ts');

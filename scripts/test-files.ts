@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 
-const isTest = (path: string) => path.endsWith('.test.ts');
+export const isTest = (path: string) => path.endsWith('.test.ts');
 
 /** Returns `quick`, `long` or `nightly`. */
 export const tierOf = (path: string) => /\.(long|nightly)\.test\.\w+$/.exec(path)?.[1] ?? 'quick';

@@ -5,7 +5,8 @@
 //     npm test -- --nightly           the longest tests (`*.nightly.test.ts`)
 //     npm test -- packages/raft/src   all tests of folders, files or modules; further options go to `node --test`
 //
-// Only long tests may run `bin/quorate`. With `--bundle`, which `npm test` passes, the script bundles it for them.
+// Only long tests may run `bin/quorate`. With `--bundle`, which `npm test` passes, this script bundles that command
+// before long tests.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -13,7 +14,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './checkout.ts';
 import { testEnvironment } from './test-environment.ts';
-import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.ts';
+import { isLongTest, isTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.ts';
 
 const batchFilesMax = 120;
 /** In a run of a whole tier, smaller packages share their processes with each other. */
@@ -82,7 +83,8 @@ const names = words.filter((word) => !word.startsWith('-'));
 const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
 const options = words.filter((word) => word.startsWith('-') && ![`--${tier}`, '--bundle'].includes(word));
 const files = names.length > 0 ? [...new Set(names.flatMap(testsNamed))] : testsOfTier(root, tier);
-const isQuick = !files.some(isLongTest);
+// A file such as `testing/installed.ts` runs only by its name, and counts as long.
+const isQuick = files.every((path) => isTest(path) && !isLongTest(path));
 if (words.includes('--bundle') && !isQuick) {
   const { status } = spawnSync(process.execPath, [join(import.meta.dirname, 'setup.mjs')], { stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);

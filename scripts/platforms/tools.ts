@@ -1,10 +1,23 @@
-// Installs the package managers, bundlers and runtimes from npm into `.build/tools`, where they stay for the next run.
-import { existsSync, writeFileSync } from 'node:fs';
+// Installs the package managers, bundlers and runtimes into `.build/tools`, where they stay for the next run.
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../checkout.ts';
-import { createProject, npmInstall } from '../package/commands.ts';
+import { createProject, npmInstall, run } from '../package/commands.ts';
 
-export const toolFolder = join(root, '.build', 'tools');
+/** Returns the folder of a tool. Calls `install` with an empty project, unless an earlier call has completed. */
+export async function installOnce(name: string, install: (folder: string) => Promise<unknown>): Promise<string> {
+  const folder = join(root, '.build', 'tools', name);
+  const stamp = join(folder, 'installed');
+  if (existsSync(stamp)) return folder;
+  rmSync(folder, { recursive: true, force: true });
+  await install(createProject(folder));
+  writeFileSync(stamp, '');
+  return folder;
+}
+
+/** Extracts a package of Debian 13 and its dependencies into the subfolder `debian`. It needs root and mmdebstrap. */
+export const extractDebian = (folder: string, name: string) =>
+  run(folder, ['mmdebstrap', '--variant=extract', `--include=${name}`, 'trixie', 'debian']);
 
 /**
  * Returns the path of a file in a package.
@@ -12,12 +25,8 @@ export const toolFolder = join(root, '.build', 'tools');
  * @param options for npm
  */
 export async function tool(specifier: string, file: string, ...options: string[]) {
-  const folder = join(toolFolder, specifier.replace(/\W+/g, '-').replace(/^-/, ''));
-  const stamp = join(folder, 'installed');
-  if (!existsSync(stamp)) {
-    await npmInstall(createProject(folder), specifier, ...options);
-    writeFileSync(stamp, '');
-  }
+  const name = specifier.replace(/\W+/g, '-').replace(/^-/, '');
+  const folder = await installOnce(name, (project) => npmInstall(project, specifier, ...options));
   return join(folder, 'node_modules', specifier.slice(0, specifier.lastIndexOf('@')), file);
 }
 

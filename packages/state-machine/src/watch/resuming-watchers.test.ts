@@ -10,6 +10,7 @@ import { WatchHub } from './watch-hub.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 
 const revisions = 20_000;
+const fewRevisions = 200;
 const keys = 200;
 /** Returns a revision of the history. Consecutive numbers give distant revisions. */
 const scattered = (i: number) => 2 + ((i * 7919) % revisions);
@@ -132,7 +133,7 @@ test('a full stream holds one response for each watcher, and a sixteenth of the 
 });
 
 test('the first watcher at a compacted revision is refused at once, and a loop of them ten times a second', () => {
-  const { store, watch, run } = start({}, keys);
+  const { store, watch, run } = start({}, fewRevisions);
   store.compact(100);
   const isRefused = (output: TestOutput) => output.read().some(({ compactRevision }) => compactRevision === 100);
   assert.ok(isRefused(watch('quiet', 2)));
@@ -147,7 +148,7 @@ test('the first watcher at a compacted revision is refused at once, and a loop o
 });
 
 test('a watcher that waits for its refusal gets no progress response, and none after its cancellation', () => {
-  const { store, open, watch, run } = start({}, keys);
+  const { store, open, watch, run } = start({}, fewRevisions);
   store.compact(100);
   watch('quiet', 2);
   const { output, stream } = open();
