@@ -10,6 +10,7 @@ export * from './compare-versions.ts';
 export * from './decode-error.ts';
 export { decodeRequest } from './decode-request.ts';
 export { decodeStored } from './decode-stored.ts';
+export * from './descent.ts';
 export * from './errors.ts';
 export * from './field-limit.ts';
 /** @internal */
@@ -27,6 +28,7 @@ export * as v3lockpb from './generated/v3lockpb.ts';
 export * as walpb from './generated/walpb.ts';
 export * from './go-json.ts';
 export * from './grpc-status.ts';
+export * from './history.ts';
 export * from './instance-status.ts';
 export * from './json.ts';
 export * from './json-parse.ts';

@@ -50,7 +50,11 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
     const settleCluster = async (path: string) => {
       const settled = await settle(deps, invocation, path, ownLog);
       notes = settled.notes;
-      return { member: await newMemberOf(flags, clock, logger, settled.origin), bumpRevision: settled.bump };
+      return {
+        member: await newMemberOf(flags, clock, logger, settled.origin),
+        bumpRevision: settled.bump,
+        marksCompacted: flags.isOn('mark-compacted'),
+      };
     };
     try {
       await restoreSnapshot(deps, {

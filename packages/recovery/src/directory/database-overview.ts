@@ -1,10 +1,13 @@
+import type { Descent } from '@quorate/api';
 import { attempt, type Clock, crc32c, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
-import { Database, type DatabaseDeps, type ReadTransaction, Slice } from '@quorate/bbolt';
+import { Database, type DatabaseDeps, type ReadTransaction, Slice, type WriteTransaction } from '@quorate/bbolt';
 import { decodeMember, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
 import {
   BucketId,
   bucketNameBytes,
   CommittedReader,
+  decodeDescent,
+  descentKey,
   isRevisionKey,
   MetaKey,
   tombstoneKeyBytes,
@@ -20,6 +23,7 @@ export interface DatabaseOverview {
   readonly revision: number;
   /** Undefined before the first compaction. */
   readonly compactRevision: number | undefined;
+  readonly descent: Descent;
   /** The last log entry that the database contains. */
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -39,12 +43,6 @@ export async function describeDatabase(
 ): Promise<DatabaseOverview> {
   using transaction = database.beginRead();
   const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
-  const meta = (key: string) => bucketOf(transaction, BucketId.meta)?.get(latin1ToBytes(key));
-  // A compaction rejects reads as soon as it is scheduled.
-  const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].flatMap((key) => {
-    const mark = meta(key);
-    return mark === undefined ? [] : [readUint64BE(mark, 0)];
-  });
   const clusterVersion = bucketOf(transaction, BucketId.cluster)?.get(latin1ToBytes('clusterVersion'));
   return {
     sizeBytes: database.sizeBytes,
@@ -52,7 +50,8 @@ export async function describeDatabase(
     storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
     clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
     revision: lastRevisionOf(transaction),
-    compactRevision: compactions.length === 0 ? undefined : Math.max(...compactions),
+    compactRevision: compactRevisionOf(transaction),
+    descent: descentOf(transaction),
     appliedIndex: consistentIndex,
     appliedTerm: consistentTerm,
     members: membersOf(transaction),
@@ -74,14 +73,32 @@ export async function readRevision(deps: DatabaseDeps, path: string): Promise<nu
   return revision;
 }
 
-const bucketOf = (transaction: ReadTransaction, id: BucketId) => transaction.bucket(bucketNameBytes[id] as Uint8Array);
+type Buckets = ReadTransaction | WriteTransaction;
+
+const bucketOf = (transaction: Buckets, id: BucketId) => transaction.bucket(bucketNameBytes[id] as Uint8Array);
 
 /** Returns the revision of the last record. */
-export function lastRevisionOf(transaction: ReadTransaction): number {
+export function lastRevisionOf(transaction: Buckets): number {
   const cursor = bucketOf(transaction, BucketId.key)?.cursor();
   if (cursor === undefined || !cursor.last()) return 1;
   return isRevisionKey(cursor.key, 0, cursor.keyLength) ? readUint64BE(cursor.key, 0) : 0;
 }
+
+/** A compaction rejects reads as soon as it is scheduled. */
+export function compactRevisionOf(transaction: Buckets): number | undefined {
+  const marks = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].flatMap((key) => {
+    const mark = bucketOf(transaction, BucketId.meta)?.get(latin1ToBytes(key));
+    return mark === undefined ? [] : [readUint64BE(mark, 0)];
+  });
+  return marks.length === 0 ? undefined : Math.max(...marks);
+}
+
+/** Returns the revision at which a member starts. A compaction may have removed the record of that revision. */
+export const currentRevisionOf = (transaction: Buckets): number =>
+  Math.max(lastRevisionOf(transaction), compactRevisionOf(transaction) ?? 1);
+
+export const descentOf = (transaction: Buckets): Descent =>
+  decodeDescent(bucketOf(transaction, BucketId.meta)?.get(descentKey));
 
 function membersOf(transaction: ReadTransaction): MemberInfo[] {
   const members: MemberInfo[] = [];

@@ -25,14 +25,21 @@ import {
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
-import { lastRevisionOf } from '../directory/database-overview.ts';
+import { currentRevisionOf, descentOf, lastRevisionOf } from '../directory/database-overview.ts';
 import { checkRevision, newerVersionOf } from '../directory/newer-data.ts';
+import { type RestoredDatabase, type RestoreRecord, recordRestore } from './record-restore.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly bootstrap: Bootstrap;
+}
+
+/** Tells how a restored database continues the history of its data. */
+export interface RestoreMark extends Omit<RestoreRecord, 'revision'> {
+  /** The restore adds this number to the revision of the last record. */
+  readonly bumpRevision: number;
 }
 
 export interface NewMemberDeps {
@@ -47,8 +54,7 @@ export interface NewMemberDeps {
 const firstTerm = 1;
 
 /**
- * Replaces the members in the database, and sets its consistent index to the end of the new log.
- * @param bump the number that is added to the revision, which then counts as compacted; 0 for none
+ * Records the restore in the database, replaces its members, and sets its consistent index to the end of the new log.
  * @param revisionMax the highest revision that the bump may lead to
  * @returns the version of the database, if it is too high for this release
  * @throws CodedError restore/open-database, restore/foreign-database, restore/revision, member/revision-too-high
@@ -57,19 +63,19 @@ export async function writeMembership(
   deps: NewMemberDeps,
   { database: path }: DataDirectoryLayout,
   member: NewMember,
-  bump: number,
+  mark: RestoreMark,
   revisionMax = Number.MAX_SAFE_INTEGER,
 ): Promise<string | undefined> {
   const database = await openCopy(deps, path);
   try {
     const newerVersion = readCommitted(database, newerVersionOf);
-    if (bump > 0) readCommitted(database, checkRevision);
+    if (mark.bumpRevision > 0) readCommitted(database, checkRevision);
     const transaction = database.beginWrite();
     try {
       if (transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array) === undefined) {
         throw new CodedError('restore/foreign-database', 'the snapshot is not from etcd: it has no bucket "key"');
       }
-      if (bump > 0) bumpRevision(transaction, bump, revisionMax, deps.logger);
+      markRestore(transaction, mark, revisionMax, deps.logger);
       replaceMembers(transaction, member, deps.logger);
       const meta = transaction.createBucketIfMissing(bucketNameBytes[BucketId.meta] as Uint8Array);
       meta.put(latin1ToBytes(MetaKey.consistentIndex), uint64(member.bootstrap.changes.length));
@@ -129,33 +135,37 @@ function emptyBucket(transaction: WriteTransaction, id: BucketId) {
   return transaction.createBucket(name);
 }
 
-/**
- * Adds an empty record at a higher revision and schedules a compaction there. The store finishes it at its next start.
- */
-function bumpRevision(transaction: WriteTransaction, amount: number, revisionMax: number, logger: Logger): void {
+function markRestore(transaction: WriteTransaction, mark: RestoreMark, revisionMax: number, logger: Logger): void {
   const keys = transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array);
+  const meta = transaction.createBucketIfMissing(bucketNameBytes[BucketId.meta] as Uint8Array);
   const cursor = keys?.cursor();
+  const { bumpRevision, marksCompacted } = mark;
   let latest = 0;
-  if (cursor?.last()) {
+  if (bumpRevision > 0 && cursor?.last()) {
     if (!isRevisionKey(cursor.keySource, cursor.keyStart, cursor.keyLength))
       throw new CodedError('restore/revision', 'the last key of bucket "key" is not a revision that can be raised');
     latest = readUint64BE(cursor.keySource, cursor.keyStart);
   }
-  const bumped = latest + amount;
+  const bumped = latest + bumpRevision;
   if (bumped > revisionMax)
     throw new CodedError(
       'restore/revision',
       `revision ${latest} with the bump is too high; the limit is ${revisionMax}`,
     );
-  logger.info('bumping latest revision', {
-    'latest-revision': latest,
-    'bump-amount': amount,
-    'new-latest-revision': bumped,
-  });
-  keys?.put(encodeRevisionKey(bumped, 0, false), new Uint8Array(0));
-  logger.info('marking revision compacted', { revision: bumped });
-  const meta = transaction.createBucketIfMissing(bucketNameBytes[BucketId.meta] as Uint8Array);
-  meta.put(latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(bumped, 0, false));
+  if (bumpRevision > 0)
+    logger.info('bumping latest revision', {
+      'latest-revision': latest,
+      'bump-amount': bumpRevision,
+      'new-latest-revision': bumped,
+    });
+  if (marksCompacted === true) logger.info('marking revision compacted', { revision: bumped });
+  const database: RestoredDatabase = {
+    revision: currentRevisionOf(transaction),
+    descent: descentOf(transaction),
+    putMeta: (key, value) => meta.put(key, value),
+    putRecord: (revision, record) => keys?.put(encodeRevisionKey(revision, 0, false), record),
+  };
+  recordRestore(database, { ...mark, revision: bumped });
 }
 
 /** Writes a log that adds all members, and the raft snapshot after it. */

@@ -1,20 +1,13 @@
-import { CleanupStack, type Disk, latin1ToBytes } from '@quorate/base';
+import { CleanupStack, type Disk } from '@quorate/base';
 import { createEntry, EntryType, emptyBytes, type MemoryStorage } from '@quorate/raft';
 import { encodeV2Store } from '@quorate/state-machine';
-import {
-  type Backend,
-  BucketId,
-  type DataDirectory,
-  encodeRevisionKey,
-  MetaKey,
-  type SnapshotStore,
-  type Wal,
-} from '@quorate/storage';
+import { type Backend, BucketId, type DataDirectory, type SnapshotStore, type Wal } from '@quorate/storage';
 import { asideWithin } from '../directory/file-names.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
 import { unusedTime } from '../directory/set-aside.ts';
 import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
+import { type RestoredDatabase, type RestoreRecord, recordRestore } from './record-restore.ts';
 
 type RaiseDeps = LogReplayDeps & { readonly disk: Disk };
 
@@ -30,7 +23,7 @@ export interface ForcedFiles {
 const sliceBytes = 1024 * 1024;
 
 /**
- * Raises the revision of the only member of a cluster, and compacts its history. An interrupted call can be repeated.
+ * Raises the revision of the only member of a cluster, and records the recovery. An interrupted call can be repeated.
  *
  * No entry can express that change. So the log then begins after a snapshot that has it: otherwise a new follower, or a
  * healing, would apply the old entries and get the old revisions.
@@ -39,7 +32,7 @@ export async function raiseRevision(
   deps: RaiseDeps,
   config: RepairConfig,
   storage: ForcedFiles,
-  revision: number,
+  record: RestoreRecord,
 ): Promise<void> {
   const { backend, wal, snapshots } = storage;
   const { cluster, store } = await applyLog(deps, config, storage);
@@ -51,10 +44,13 @@ export async function raiseRevision(
   wal.append({ ...wal.hardState, commit: index }, [createEntry(term, index, EntryType.Normal, emptyBytes)]);
   await wal.sync();
   backend.setConsistentIndex(index, term);
-  if (store.currentRevision < revision) {
-    backend.putRevision(revision, 0, false, emptyBytes);
-    backend.put(BucketId.meta, latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(revision, 0, false));
-  }
+  const database: RestoredDatabase = {
+    revision: store.currentRevision,
+    descent: store.descent,
+    putMeta: (key, value) => backend.put(BucketId.meta, key, value),
+    putRecord: (revision, value) => backend.putRevision(revision, 0, false, value),
+  };
+  if (store.descent.at(-1)?.revision !== record.revision) recordRestore(database, record);
   config.protectDatabase(backend);
   await backend.commit();
   const metadata = { index, term, confState: storedConfState(backend, cluster) };

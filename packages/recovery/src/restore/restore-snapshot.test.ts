@@ -54,20 +54,22 @@ const restore = (deps: Deps, options: Partial<RestoreOptions & CreateOptions> = 
 
 test('a restore writes a directory with the keys of the snapshot, and only the new members', async () => {
   const files = await snapshotFile();
-  for (const [own, bumpRevision] of [
-    [layout, 0],
-    [layoutOf('/data', '/log'), 100],
+  for (const [own, bumpRevision, marksCompacted] of [
+    [layout, 0, false],
+    [layout, 100, false],
+    [layoutOf('/data', '/log'), 100, true],
   ] as const) {
     const deps = newDeps(await withFiles(files));
     const events: string[] = [];
     const [onStart, onNewerData] = [() => events.push('start'), (text: string) => events.push(text)];
-    await restore(deps, { layout: own, bumpRevision, onStart, onNewerData });
+    await restore(deps, { layout: own, bumpRevision, marksCompacted, onStart, onNewerData });
     cutPower(deps.disk);
     assert.deepEqual([await inspectDirectory(deps, own), events], [{ kind: 'restored' }, ['start']]);
     const { ids, members, last, committedIndex, damage, database } = await readContents(deps, own);
     assert.deepEqual([ids, members, damage], [{ clusterId: 8n, memberId: 5n }, [5n, 6n].map(memberOf), undefined]);
     assert.deepEqual([last, committedIndex, database?.appliedTerm], [{ index: 2, term: 1 }, 2, 1]);
-    assert.deepEqual([database?.compactRevision, database?.liveKeys], [bumpRevision === 0 ? undefined : 105, 4]);
+    assert.deepEqual([database?.compactRevision, database?.liveKeys], [marksCompacted ? 105 : undefined, 4]);
+    assert.deepEqual(database?.descent, [{ fromRevision: 5, revision: 5 + bumpRevision }]);
     assert.equal(new Map(database?.buckets).get('members_removed'), 0);
     assert.deepEqual(await stateIn(deps), {
       keys: names(2, 5),
@@ -190,6 +192,7 @@ test('after a power cut, a restore is complete or can be repeated', async () => 
 test('a raised revision follows all entries, and the log then begins after a snapshot that has it', async () => {
   for (const [wanted, compactRevision] of [
     [100, 100],
+    [100, undefined],
     [5, undefined],
   ] as const) {
     const deps = newDeps();
@@ -206,12 +209,14 @@ test('a raised revision follows all entries, and the log then begins after a sna
       snapshots,
       raftStorage,
     };
-    await raiseRevision(deps, config, files, wanted);
+    const from = { instance: 'a1', fromRevision: 4 };
+    await raiseRevision(deps, config, files, { revision: wanted, from, marksCompacted: compactRevision !== undefined });
     await member.kill();
     cutPower(deps.disk);
     assert.deepEqual(await stateIn(deps), { keys: names(2, 5), revision: wanted, index: 7, isAuthEnabled: false });
     const { damage, hasWholeLog, database } = await readContents(deps, layout);
     assert.deepEqual([damage, hasWholeLog, database?.compactRevision], [undefined, false, compactRevision]);
+    assert.deepEqual(database?.descent, [{ ...from, revision: wanted }]);
     const log = await describeLog(deps, layout.wal);
     assert.deepEqual([log.entries, log.state.commit], [{ first: 7, last: 7, lastTerm: 2 }, 7]);
     assert.deepEqual([log.snapshots[0]?.index, log.snapshots[0]?.confState?.voters], [7, [1n]]);

@@ -12,23 +12,18 @@ import {
 } from '@quorate/storage';
 import { downgradeAdvice } from '../directory/newer-data.ts';
 import { removeFiles } from '../directory/set-aside.ts';
-import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
+import { type NewMember, type NewMemberDeps, type RestoreMark, startLog, writeMembership } from './new-member.ts';
 
 /** The dependencies of `restoreSnapshot`. */
 export type RestoreDeps = NewMemberDeps & SnapshotFileDeps;
 
 /** The options of `restoreSnapshot`. */
-export interface RestoreOptions extends CopyOptions {
+export interface RestoreOptions extends CopyOptions, RestoreMark {
   readonly snapshotPath: string;
   readonly layout: DataDirectoryLayout;
   readonly member: NewMember;
-  /**
-   * The restore adds this number to the last revision, and marks the earlier revisions as compacted. With 0, the
-   * restore does neither.
-   */
-  readonly bumpRevision: number;
-  /** Replaces `member` and `bumpRevision`, if they depend on the database. It is called when that is written. */
-  readonly settleCluster?: (databasePath: string) => Promise<Pick<RestoreOptions, 'member' | 'bumpRevision'>>;
+  /** Replaces `member` and the mark, if they depend on the database. It is called when that is written. */
+  readonly settleCluster?: (databasePath: string) => Promise<RestoreMark & Pick<RestoreOptions, 'member'>>;
   readonly walSegmentBytes?: number;
   /**
    * The restore calls this function after it has checked that the directories are unused, and before the copy begins.
@@ -95,8 +90,8 @@ async function writeMember(
   await touchDirectory(disk, staged.snap);
   if ('createDatabase' in options) await options.createDatabase(staged.database);
   else await copySnapshot(deps, options.snapshotPath, staged.database, options);
-  const { member, bumpRevision } = (await options.settleCluster?.(staged.database)) ?? options;
-  const newerVersion = await writeMembership(deps, staged, member, bumpRevision, revisionLimit - 1);
+  const { member, ...mark } = (await options.settleCluster?.(staged.database)) ?? options;
+  const newerVersion = await writeMembership(deps, staged, member, mark, revisionLimit - 1);
   if (newerVersion !== undefined) options.onNewerData?.(downgradeAdvice(newerVersion));
   const hadWalDirectory = await disk.exists(staged.wal);
   try {

@@ -2,7 +2,7 @@ import { authpb, decodeStored, etcdserverpb, leasepb } from '@quorate/api';
 import { attempt, equalBytes, latin1FromBytes } from '@quorate/base';
 import type { DamagedTree, LeafElement } from '@quorate/bbolt';
 import { decodeConfStateJson, decodeMember, leaseKey, memberIdText, parseVersion } from '@quorate/state-machine';
-import { BucketId, bucketNames, MetaKey, type PlainBucketId } from '@quorate/storage';
+import { BucketId, bucketNames, decodeDescent, MetaKey, type PlainBucketId } from '@quorate/storage';
 import { positionOfKey } from './positions.ts';
 
 type Check = (key: Uint8Array, value: Uint8Array) => unknown;
@@ -35,6 +35,7 @@ const checks: Record<PlainBucketId, Check> = {
     [MetaKey.scheduledCompactRevision]: isRevision,
     [MetaKey.finishedCompactRevision]: isRevision,
     [MetaKey.storageVersion]: isVersion,
+    [MetaKey.descent]: decodeDescent,
   }),
 };
 

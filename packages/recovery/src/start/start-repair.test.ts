@@ -35,7 +35,7 @@ const damageIn = (place: 'log' | 'database', data?: unknown, code = 'test/damage
 
 function repairOf(deps: Deps, options: Partial<StartRepairOptions> = {}, more: Partial<StartRepairDeps> = {}) {
   const beginCluster = async (bump: number) => {
-    await writeMembership(deps, layout, newMember(5n), bump);
+    await writeMembership(deps, layout, newMember(5n), { bumpRevision: bump, marksCompacted: bump > 0 });
     await startLog(deps, layout, newMember(5n), segmentBytes);
   };
   return new StartRepair(

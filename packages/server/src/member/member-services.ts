@@ -55,6 +55,7 @@ export function registerServices(server: GrpcServer, member: MemberContext, part
     appliedIndex: context.appliedIndex,
     alarms: () => state.alarms.list(0),
     instanceId: () => context.instance.current.id,
+    descent: () => state.store.descent,
     storageVersion: () => parts.versions.storageVersion ?? '',
     downgrade: () => cluster.downgrade,
     quotaBytes: () => (Number.isFinite(quota.bytes) ? quota.bytes : 0),

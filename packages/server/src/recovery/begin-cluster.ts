@@ -18,6 +18,6 @@ export async function beginCluster(
   const initialCluster = new Map([[config.name, config.advertisePeerUrls.map(({ href }) => href)]]);
   const initialClusterToken = nextUint64(deps.random).toString(16);
   const member = await describeNewCluster(deps, { ...config, initialCluster, initialClusterToken });
-  await writeMembership(deps, layout, member, revisionBump);
+  await writeMembership(deps, layout, member, { bumpRevision: revisionBump, marksCompacted: revisionBump > 0 });
   await startLog(deps, layout, member, config.tuning?.walShape?.segmentBytes);
 }

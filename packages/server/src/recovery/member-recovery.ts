@@ -262,7 +262,8 @@ export class MemberRecovery {
     }
     const force: RecoverySteps['force'] = (peerUrls, revision) =>
       forceStorage(deps, config, this.directory as DataDirectory, peerUrls, async (storage) => {
-        if (revision !== undefined) await raiseRevision(deps, repairConfigOf(config), storage, revision);
+        if (revision !== undefined)
+          await raiseRevision(deps, repairConfigOf(config), storage, { revision, marksCompacted: true });
       });
     return carryOut(
       { ...deps, force, beginCluster: (bump) => beginCluster(deps, config, layout, bump) },

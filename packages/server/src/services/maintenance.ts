@@ -1,6 +1,8 @@
 import {
   canonicalEncoding,
+  type Descent,
   type ErrorSymbol,
+  encodeDescentField,
   encodeInstanceField,
   encodeReleaseField,
   etcdserverpb,
@@ -37,6 +39,7 @@ export interface MaintenanceSource extends DowngradeSource {
   appliedIndex(): number;
   alarms(): readonly etcdserverpb.AlarmMember[];
   instanceId(): string | undefined;
+  descent(): Descent;
   storageVersion(): string;
   downgrade(): DowngradeInfo;
   /** Returns the quota in bytes; 0 when there is none. */
@@ -157,7 +160,11 @@ function serveStatus(
   });
   if (!asksForInstance) replyMessage(call, etcdserverpb.StatusResponse, status);
   else {
-    const extension = [encodeInstanceField(source.instanceId() ?? ''), encodeReleaseField(quorateVersion)];
+    const extension = [
+      encodeInstanceField(source.instanceId() ?? ''),
+      encodeReleaseField(quorateVersion),
+      encodeDescentField(source.descent()),
+    ];
     const bytes = concatBytes([etcdserverpb.StatusResponse.encode(status), ...extension]);
     call.reply(bytes, 0, bytes.length);
   }

@@ -45,7 +45,7 @@ async function makeAged(age: number, pageSize: number): Promise<string> {
   const [nodeId, { clusterId }] = [bootstrap.members[0]?.id ?? 0n, bootstrap];
   const createDatabase = async (path: string) => (await openBackend(deps, path, { ...deps, pageSize })).close();
   const member = { memberId: nodeId, clusterId, bootstrap };
-  await restoreSnapshot(deps, { layout, member, bumpRevision: age, createDatabase });
+  await restoreSnapshot(deps, { layout, member, bumpRevision: age, marksCompacted: true, createDatabase });
 
   const database = await Database.open(deps, layout.database);
   const [transaction, index] = [database.beginWrite(), new Uint8Array(8)];

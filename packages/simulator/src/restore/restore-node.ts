@@ -25,7 +25,14 @@ export async function restoreNode(deps: RestoreNodeDeps, bytes: Uint8Array, sett
   const member = { memberId: own.id, clusterId: bootstrap.clusterId, bootstrap };
   await restoreSnapshot(
     { ...deps, logger: silentLogger, metrics: noMetrics },
-    { snapshotPath, layout: layoutOf(`${name}.etcd`), member, bumpRevision, walSegmentBytes: 65_536 },
+    {
+      snapshotPath,
+      layout: layoutOf(`${name}.etcd`),
+      member,
+      bumpRevision,
+      marksCompacted: bumpRevision > 0,
+      walSegmentBytes: 65_536,
+    },
   );
   await deps.disk.remove(snapshotPath);
 }

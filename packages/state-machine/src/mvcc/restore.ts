@@ -1,5 +1,12 @@
 import { latin1ToBytes, readUint64BE, type Steps } from '@quorate/base';
-import { BucketId, invalidRecord, MetaKey, type RevisionSpanVisitor } from '@quorate/storage';
+import {
+  BucketId,
+  decodeDescent,
+  descentKey,
+  invalidRecord,
+  MetaKey,
+  type RevisionSpanVisitor,
+} from '@quorate/storage';
 import { restoreBatchMax } from './key-index/key-index.ts';
 import { MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 
@@ -26,6 +33,7 @@ export async function loadStore(
   const store = new MvccStore(deps, options);
   const compacted = readCompactRevision(store, MetaKey.finishedCompactRevision) ?? -1;
   const scheduled = readCompactRevision(store, MetaKey.scheduledCompactRevision) ?? 0;
+  store.descent = decodeDescent(store.backend.get(BucketId.meta, descentKey));
   const leases = new Map<number, bigint>();
   const lastMain = await store.slices.finishSteps(readRecords(store, leases, onProgress));
   await store.slices.finishSteps(store.index.restoreOrder((share) => onProgress('sort', share)));

@@ -1,4 +1,4 @@
-import { allocate, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
+import { allocate, type Descent, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
 import {
   assert,
   type Clock,
@@ -141,6 +141,8 @@ export class MvccStore implements History, StoreState {
   isResponseDamaged = false;
   currentRevision = 1;
   compactRevision = -1;
+  /** The restores that have led to this data. */
+  descent: Descent = [];
   /**
    * Counts the compaction requests that no autopilot has proposed, including those for a compacted revision. The
    * applier updates it.

@@ -49,4 +49,6 @@ export const MetaKey = {
   scheduledCompactRevision: 'scheduledCompactRev',
   finishedCompactRevision: 'finishedCompactRev',
   storageVersion: 'storageVersion',
+  /** Only Quorate reads this key. etcd keeps it. */
+  descent: 'quorateDescent',
 } as const;

@@ -8,3 +8,4 @@ export { damagedPageIn, isDamagedPage } from './file-protection.ts';
 export { inspectDatabase } from './inspect-database.ts';
 export * from './memory-backend.ts';
 export * from './revision-key.ts';
+export * from './stored-descent.ts';

@@ -1,0 +1,40 @@
+/*
+ * The descent of a history lists the restores that have led to it. A database stores it in the key `quorateDescent` of
+ * the bucket `meta`, as JSON, and Status reports the same text.
+ *
+ *     [{"clusterId":"cdf818194e3a8c32","instance":"8e9e05c52164694d","fromRevision":57,"revision":3200000000000}]
+ */
+
+/** A restore or a recovery. The revisions between its two revisions are its gap. */
+export interface Restore {
+  /** The hexadecimal id of the cluster whose data was restored. A snapshot file does not tell it. */
+  readonly clusterId?: string | undefined;
+  /** The instance id of that cluster. Neither a snapshot file nor etcd tells it. */
+  readonly instance?: string | undefined;
+  /** The last revision that both histories are known to share. */
+  readonly fromRevision: number;
+  /** The revision at which the new history begins. */
+  readonly revision: number;
+}
+
+/** The oldest restore comes first. */
+export type Descent = readonly Restore[];
+
+/** Equal descents have equal texts, which consist of ASCII characters. */
+export const descentText = (descent: Descent): string =>
+  JSON.stringify(descent, ['clusterId', 'instance', 'fromRevision', 'revision']);
+
+const isId = (value: unknown): boolean => value === undefined || /^[\da-f]{1,16}$/.test(String(value));
+
+const isRestore = ({ clusterId, instance, fromRevision, revision }: Restore): boolean =>
+  isId(clusterId) && isId(instance) && Number.isSafeInteger(fromRevision) && Number.isSafeInteger(revision);
+
+/** Returns undefined if the text is invalid. */
+export function descentFromText(text: string): Descent | undefined {
+  try {
+    const descent: Descent = JSON.parse(text);
+    return descent.every(isRestore) ? descent : undefined;
+  } catch {
+    return undefined;
+  }
+}
