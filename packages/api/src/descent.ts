@@ -20,6 +20,23 @@ export interface Restore {
 /** The oldest restore comes first. */
 export type Descent = readonly Restore[];
 
+/**
+ * Returns the first revision from `revision` on that lies in no gap. A client can know a revision in a gap only from
+ * writes that a restore has lost, so such a revision counts as compacted.
+ */
+export function skipGaps(descent: Descent, revision: number): number {
+  let first = revision;
+  for (const restore of descent) if (first > restore.fromRevision && first < restore.revision) first = restore.revision;
+  return first;
+}
+
+/** Returns whether a read at this revision counts as compacted. */
+export const isReadInGap = (descent: Descent, revision: number): boolean => skipGaps(descent, revision) > revision;
+
+/** Returns whether a watch from this revision counts as compacted. Its client has seen the revision before it. */
+export const isWatchInGap = (descent: Descent, startRevision: number): boolean =>
+  skipGaps(descent, startRevision - 1) > startRevision;
+
 /** Equal descents have equal texts, which consist of ASCII characters. */
 export const descentText = (descent: Descent): string =>
   JSON.stringify(descent, ['clusterId', 'instance', 'fromRevision', 'revision']);

@@ -14,6 +14,7 @@ type Change = ReturnType<typeof event>;
 class List {
   currentRevision = 1;
   compactRevision = -1;
+  readonly descent = [];
   pins = new Pins();
   changes: Change[] = [];
   readChanges(from: number, to: number, visit: (revision: number, change: Change, sub: number) => boolean) {

@@ -9,6 +9,7 @@ import {
   isReadOnlyTxn,
   isSerializableTxn,
   putsDeletedKey,
+  readsInGap,
   readTxn,
   type TxnResult,
   txnCost,
@@ -45,6 +46,8 @@ export function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberConte
   const symbol = checkTxnRequest(request, source.txnOpsMax);
   if (symbol !== undefined) member.writes.refuseInvalid(call, symbol, txnCost(request));
   else if (isReadOnlyTxn(request)) serveRead(call, request, bytes, member, source);
+  else if (readsInGap(request, source.store.descent))
+    member.writes.refuseInvalid(call, 'ErrGRPCCompacted', txnCost(request));
   else serveWrite(call, request, bytes, member, source);
 }
 

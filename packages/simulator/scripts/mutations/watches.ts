@@ -89,7 +89,7 @@ export const watches: Mutation[] = [
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
     detectedAt: 8,
-    edits: [edit('watch/watch-hub.ts', 'if (watcher.nextRevision < history.compactRevision)', 'if (false)')],
+    edits: [edit('watch/watch-hub.ts', 'isInGap || watcher.nextRevision < history.compactRevision', 'isInGap')],
   },
   {
     name: 'watch repeats events after a snapshot',
@@ -112,8 +112,8 @@ export const watches: Mutation[] = [
     edits: [
       edit(
         'watch/watch-hub.ts',
-        'if (watcher.nextRevision > history.currentRevision) continue;',
-        'watcher.nextRevision = Math.max(watcher.nextRevision, history.currentRevision + 1);\nif (true)\ncontinue;',
+        'else if (watcher.nextRevision <= history.currentRevision) this.catchUp.add(watcher);',
+        'else watcher.nextRevision = Math.max(watcher.nextRevision, history.currentRevision + 1);',
       ),
     ],
   },

@@ -1,3 +1,4 @@
+import type { Descent } from '@quorate/api';
 import type { Steps } from '@quorate/base';
 import type { Pins } from './pins.ts';
 import type { StoreState } from './store-state.ts';
@@ -54,6 +55,8 @@ export interface History {
   readonly currentRevision: number;
   /** Reads below this revision fail. It is -1 before the first compaction. */
   readonly compactRevision: number;
+  /** No watch may start in the gap of one of these restores. */
+  readonly descent: Descent;
   /**
    * Visits changes with `from <= revision <= to` in (revision, sub) order until `visit` returns false. In revision
    * `from` it starts at position `fromSub`. The visitor limits how many changes are read.

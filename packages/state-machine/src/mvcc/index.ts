@@ -22,6 +22,7 @@ export {
   checkTxnRequest,
   isReadOnlyTxn,
   isSerializableTxn,
+  readsInGap,
 } from './request-checks.ts';
 export { newDraft, type ResponseDraft } from './response-draft.ts';
 export { inlineBytesMax } from './response-size.ts';

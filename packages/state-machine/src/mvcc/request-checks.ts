@@ -1,4 +1,5 @@
-import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { type Descent, type ErrorSymbol, etcdserverpb, isReadInGap } from '@quorate/api';
+import { withNestedTxns } from './nested-txns.ts';
 import { hasRevisionFilter } from './range-reader.ts';
 import { hasOverlap } from './txn-overlap.ts';
 
@@ -78,6 +79,16 @@ function checkOperation(operation: etcdserverpb.RequestOp, nestedMax: number): E
 export function isReadOnlyTxn(request: etcdserverpb.TxnRequest): boolean {
   const isRange = (operation: etcdserverpb.RequestOp) => operation.requestRange !== undefined;
   return request.success.every(isRange) && request.failure.every(isRange);
+}
+
+/**
+ * Returns whether any branch of a transaction reads in the gap of a restore. A member must not propose such a
+ * transaction, because all members would execute it.
+ */
+export function readsInGap(request: etcdserverpb.TxnRequest, descent: Descent): boolean {
+  if (descent.length === 0) return false;
+  const isInGap = ({ requestRange }: etcdserverpb.RequestOp) => isReadInGap(descent, requestRange?.revision ?? 0);
+  return withNestedTxns(request).some(({ success, failure }) => success.some(isInGap) || failure.some(isInGap));
 }
 
 /** Returns whether all ranges of a read-only transaction may be served from local state. */

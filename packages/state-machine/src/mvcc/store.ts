@@ -1,4 +1,4 @@
-import { allocate, type Descent, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
+import { allocate, type Descent, type ErrorSymbol, type etcdserverpb, isReadInGap } from '@quorate/api';
 import {
   assert,
   type Clock,
@@ -411,7 +411,8 @@ export class MvccStore implements History, StoreState {
   openRange(request: etcdserverpb.RangeRequest, receiver?: KeyReceiver): RangeReader | ErrorSymbol {
     const { revision } = request;
     if (revision > this.currentRevision) return 'ErrGRPCFutureRev';
-    if (revision > 0 && revision < this.compactRevision) return 'ErrGRPCCompacted';
+    if (revision > 0 && (revision < this.compactRevision || isReadInGap(this.descent, revision)))
+      return 'ErrGRPCCompacted';
     this.metrics.ranges.add(1);
     return new RangeReader(this, request, this.pins, receiver);
   }

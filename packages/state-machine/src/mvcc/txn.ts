@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb, varintLength, writeVarint } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb, isReadInGap, varintLength, writeVarint } from '@quorate/api';
 import { assert, type BytePart, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
 import { type Encoded, encodeField } from './encoded.ts';
 import { intervalEnd } from './interval.ts';
@@ -213,10 +213,12 @@ function* precheck(run: TxnRun, operations: readonly etcdserverpb.RequestOp[]): 
  * Checks a negative revision too, as etcd does in transactions. A plain range request reads the current revision
  * instead.
  */
-function precheckRange({ store, pin }: TxnRun, revision: number): ErrorSymbol | undefined {
+function precheckRange({ store, pin, isReadOnly }: TxnRun, revision: number): ErrorSymbol | undefined {
   if (revision === 0) return undefined;
   if (revision > store.currentRevision) return 'ErrGRPCFutureRev';
   if (revision < store.compactRevision) return 'ErrGRPCCompacted';
+  // An etcd member knows no gaps, so a gap must not change the effect of a log entry. See `readsInGap`.
+  if (isReadOnly && isReadInGap(store.descent, revision)) return 'ErrGRPCCompacted';
   if (pin !== undefined && revision > 0) pin.revision = Math.min(pin.revision, revision);
   return undefined;
 }

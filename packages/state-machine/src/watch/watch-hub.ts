@@ -1,3 +1,4 @@
+import { isWatchInGap, skipGaps } from '@quorate/api';
 import {
   assert,
   type Clock,
@@ -240,8 +241,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.catchUp.restart();
     for (const watcher of synced) {
       watcher.nextRevision = Math.max(watcher.nextRevision, previousRevision + 1);
-      if (watcher.nextRevision > history.currentRevision) continue;
-      this.catchUp.add(watcher);
+      // The start of such a watcher was a future revision in the old history.
+      if (isWatchInGap(history.descent, watcher.startRevision)) this.becomeCompacted(watcher);
+      else if (watcher.nextRevision <= history.currentRevision) this.catchUp.add(watcher);
     }
     this.cancelBelow(history.compactRevision);
   }
@@ -255,11 +257,12 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.watcherBytes += bytesOfWatcher(watcher);
     this.watcherGauge.set(this.watcherCount);
     const history = this.currentHistory;
-    if (watcher.nextRevision <= history.currentRevision && history.findFirstChange)
+    const isInGap = isWatchInGap(history.descent, watcher.startRevision);
+    if (!isInGap && watcher.nextRevision <= history.currentRevision && history.findFirstChange)
       watcher.nextRevision = history.findFirstChange(watcher.key, watcher.end, watcher.nextRevision);
     if (watcher.nextRevision > history.currentRevision) {
       this.states.becomeSynced(watcher);
-    } else if (watcher.nextRevision < history.compactRevision) {
+    } else if (isInGap || watcher.nextRevision < history.compactRevision) {
       this.states.end(watcher, 'refused');
       this.refusals.add(watcher);
     } else this.catchUp.add(watcher);
@@ -289,7 +292,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
 
   becomeCompacted(watcher: Watcher): void {
     this.states.end(watcher, 'canceled');
-    watcher.stream.sendCompacted(watcher, this.currentHistory.compactRevision);
+    const { descent, compactRevision } = this.currentHistory;
+    // Clients resume at the reported revision, so it must lie in no gap.
+    watcher.stream.sendCompacted(watcher, skipGaps(descent, Math.max(compactRevision, watcher.startRevision)));
   }
 
   becomeLarge(watcher: Watcher, revision: number): void {

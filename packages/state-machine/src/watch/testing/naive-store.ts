@@ -1,4 +1,4 @@
-import { writeVarint } from '@quorate/api';
+import { type Descent, writeVarint } from '@quorate/api';
 import { copyBytes, writeLatin1 } from '@quorate/base';
 import {
   type ChangeObserver,
@@ -20,6 +20,7 @@ export type NaiveOperation = { readonly put: string; readonly value: string } | 
 export class NaiveStore implements History {
   currentRevision = 1;
   compactRevision = -1;
+  descent: Descent = [];
   readonly pins = new Pins();
   readonly changes: Change[] = [];
   private readonly live = new Map<string, { create: number; version: number }>();
