@@ -14,10 +14,13 @@ interface QuietCase {
   readonly size: number;
   /** A case with flags runs only Quorate. */
   readonly flags?: readonly string[];
+  /** The database is large, and has free pages all over the file. */
+  readonly isAged?: true;
 }
 
 export const quietCases: readonly QuietCase[] = [
   { name: 'one', size: 1 },
+  { name: 'one-aged', size: 1, isAged: true },
   { name: 'three', size: 3 },
   { name: 'one-autopilot', size: 1, flags: ['--autopilot'] },
   { name: 'three-autopilot', size: 3, flags: ['--autopilot'] },
@@ -37,6 +40,7 @@ interface Subject {
   readonly kind: ServerKind;
   readonly members: readonly Server[];
   readonly disks: readonly CountedDisk[];
+  prepare(): Promise<void>;
   put(): Promise<unknown>;
   stop(): Promise<void>;
 }
@@ -45,6 +49,8 @@ const value = new Uint8Array(500).fill(0x78);
 const keys = 1_000;
 /** A member gets this number of puts in its first ten minutes at this load, while V8 compiles its code. */
 const warmUpPuts = 6_000;
+const agedKeys = 200_000;
+const keysPerTxn = 100;
 const secondsPerDay = 86_400;
 const floorFlags = ['--commit-interval-ms=5000'];
 
@@ -106,10 +112,29 @@ async function startSubject(run: QuietCase & { kind: ServerKind }, shared: strin
     await stop();
     for (const disk of disks) disk.close();
   };
-  return { name, kind, members, disks, put, stop: stopAll };
+  const prepare = async () => (run.isAged ? age(client) : undefined);
+  return { name, kind, members, disks, prepare, put, stop: stopAll };
+}
+
+/** Writes each key, overwrites runs of keys all over the file, and compacts the history. */
+async function age(client: ReturnType<typeof connect>): Promise<void> {
+  const { CompactionRequest, PutRequest, RequestOp, TxnRequest, TxnResponse } = etcdserverpb;
+  let revision = 0;
+  for (const step of [keysPerTxn, 2 * keysPerTxn, 3 * keysPerTxn]) {
+    for (let first = 0; first < agedKeys; first += step) {
+      const success = Array.from({ length: keysPerTxn }, (_, i) =>
+        RequestOp.create({ requestPut: PutRequest.create({ key: utf8ToBytes(`aged/${first + i}`), value }) }),
+      );
+      const response = await client.unary('/etcdserverpb.KV/Txn', TxnRequest.encode(TxnRequest.create({ success })));
+      revision = TxnResponse.decode(response).header?.revision ?? 0;
+    }
+  }
+  const compaction = CompactionRequest.create({ revision, physical: true });
+  await client.unary('/etcdserverpb.KV/Compact', CompactionRequest.encode(compaction));
 }
 
 async function warmUp(subject: Subject): Promise<void> {
+  await subject.prepare();
   for (let i = 0; i < warmUpPuts; i++) await subject.put();
   for (const disk of subject.disks) disk.flush();
 }

@@ -19,8 +19,11 @@ import { parseWriteLimits, type WriteLimitConfig } from './write-limits-config.t
 
 /** @internal */
 export const snapshotCountDefault = 10_000;
-/** @internal */
-export const batchIntervalMsDefault = 15_000;
+/**
+ * People copy the database file as a backup, so the file has each write within 0.7 s. The commit gets 100 ms of that.
+ * @internal
+ */
+export const batchIntervalMsDefault = 600;
 
 /** Configures the HTTP services, and who may use them. */
 export interface HttpSettings {

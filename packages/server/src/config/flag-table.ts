@@ -61,7 +61,7 @@ export const flags: readonly Flag[] = [
     meaning: "Limits for the writes of a user or to a prefix, as in 'name=events prefix=/events/ keys=100000, name=ci user=ci bytes=500MiB writes-per-second=50'. A limit only warns unless it has mode=enforce. In a configuration file, a limit may also be a map of these fields",
   },
   { name: 'backend-bbolt-freelist-type', fileKey: 'backend-bbolt-freelist-type', kind: 'string', default: '', status: 'normal', meaning: 'Has no effect. In etcd, selects the type of the bbolt freelist: array or map' },
-  { name: 'backend-batch-interval', fileKey: 'backend-batch-interval', kind: 'duration', default: '0s', status: 'normal', meaning: 'Longest time that a write waits for the commit of the database; 0 means 15s' },
+  { name: 'backend-batch-interval', fileKey: 'backend-batch-interval', kind: 'duration', default: '0s', status: 'normal', meaning: 'Longest time that a write waits for the commit of the database; 0 means 600ms' },
   { name: 'backend-batch-limit', fileKey: 'backend-batch-limit', kind: 'int', default: '0', status: 'normal', meaning: 'Number of pending operations that cause a commit of the database; 0 means 100000' },
   { name: 'max-txn-ops', fileKey: 'max-txn-ops', kind: 'uint', default: '128', status: 'normal', meaning: 'Largest number of comparisons in a transaction, and of operations in each of its branches' },
   { name: 'max-request-bytes', fileKey: 'max-request-bytes', kind: 'uint', default: '1572864', status: 'normal', meaning: 'Largest Raft proposal in bytes. The gRPC server accepts messages up to this size plus 524288 bytes. A value above 10 MiB causes a warning' },

@@ -25,12 +25,14 @@ export interface DatabaseSnapshotsDeps {
 }
 
 export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'> &
-  Partial<Pick<MemberConfig, 'autopilot' | 'backendBatchIntervalMs'>> & {
+  Partial<Pick<MemberConfig, 'autopilot'>> & {
     readonly memory: Pick<MemoryBudget, 'logBytes' | 'snapshotEveryBytes'>;
   };
 
 /** A snapshot waits for no more entries than the default of etcd 3.5. */
 const waitingEntriesMax = 100_000;
+/** A snapshot costs a commit of the database and further syncs, so under load the default count waits this long. */
+const snapshotSpacingMs = 15_000;
 /** The number of applied entries that a single member keeps in memory. No follower needs them. */
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
@@ -84,12 +86,11 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   }
 
   isDue(entries: number, bytes: number): boolean {
-    const { snapshotCount, backendBatchIntervalMs = 0, memory } = this.options;
+    const { snapshotCount, memory } = this.options;
     if (bytes >= memory.snapshotEveryBytes) return true;
     if (entries <= snapshotCount) return false;
-    // Each snapshot commits the database. So under load the default count waits for the interval of the commits.
     const mayWait = snapshotCount === snapshotCountDefault && entries <= waitingEntriesMax;
-    return !mayWait || this.deps.clock.nowMs() - this.savedMs >= backendBatchIntervalMs;
+    return !mayWait || this.deps.clock.nowMs() - this.savedMs >= snapshotSpacingMs;
   }
 
   logNeededFrom(): number | undefined {

@@ -31,7 +31,7 @@ function policyOf(options: Partial<DatabaseSnapshotsOptions> = {}, logBytes = Nu
     },
   });
   const policy = new DatabaseSnapshots(deps, {
-    ...{ snapshotCount: 10_000, snapshotCatchUpEntries: 5000, backendBatchIntervalMs: 100 },
+    ...{ snapshotCount: 10_000, snapshotCatchUpEntries: 5000 },
     memory: { logBytes, snapshotEveryBytes: 1000 },
     ...options,
   });
@@ -40,7 +40,7 @@ function policyOf(options: Partial<DatabaseSnapshotsOptions> = {}, logBytes = Nu
   return { clock, state, spilled, policy, keptAfter };
 }
 
-test('the default count of entries waits for the interval of the commits, up to 100,000 entries', async () => {
+test('the default count of entries waits for 15 seconds, up to 100,000 entries', async () => {
   const [usual, chosen] = [policyOf(), policyOf({ snapshotCount: 9999 })];
   assert.deepEqual(
     [usual.policy.isDue(10_000, 999), usual.policy.isDue(10_001, 0), usual.policy.isDue(1, 1000)],
@@ -49,7 +49,7 @@ test('the default count of entries waits for the interval of the commits, up to 
   for (const { clock, policy } of [usual, chosen]) {
     clock.advance(1000);
     await policy.save();
-    clock.advance(99);
+    clock.advance(14_999);
   }
   assert.deepEqual(
     [usual.policy.isDue(100_000, 0), usual.policy.isDue(100_001, 0), chosen.policy.isDue(10_000, 0)],

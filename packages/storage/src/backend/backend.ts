@@ -273,8 +273,6 @@ export interface BatchOptions {
    * A batch of 512 KiB waits for half of this time.
    */
   readonly urgentIntervalMs?: number | undefined;
-  /** A batch that has got no write for this time is committed, at most a third of this time later. */
-  readonly idleMs?: number | undefined;
   /** Size of a batch that makes the backend commit it at once. It is at most a fourth of `pendingBytesMax`. */
   readonly batchBytesMax?: number;
   /** Limits the pending bytes, see {@link Backend.whenBelow}. The default is 64 MiB. */

@@ -36,7 +36,6 @@ import { CommittedReader, readCommitted } from './committed-reader.ts';
 import { removeCompactCopy } from './compact-copy.ts';
 import { Defragmenter } from './defragmenter.ts';
 import { FileProtection, readPlainBuckets } from './file-protection.ts';
-import { IdleTimer } from './idle-timer.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
 import { revisionCode } from './revision-run.ts';
 import { Shrinker } from './shrinker.ts';
@@ -146,7 +145,6 @@ class BboltBackend implements Backend {
   private frozenDone: Deferred | undefined;
   private timer: Timer | undefined;
   private timerDueMs = 0;
-  private readonly idleTimer: IdleTimer | undefined;
   /** It is true when the current batch must be committed as soon as possible. */
   private isCommitDue = false;
   private isRunning = false;
@@ -188,9 +186,6 @@ class BboltBackend implements Backend {
     this.batchBytesMax = Math.min(options.batchBytesMax ?? Infinity, this.pendingBytesMax / batchBytesDivisor);
     this.database = database;
     const forceCommit = () => this.commitSoon();
-    const { idleMs } = options;
-    if (idleMs !== undefined)
-      this.idleTimer = new IdleTimer(deps.clock, idleMs, () => this.current.operations, forceCommit);
     this.protection = options.checksums === true ? new FileProtection({ ...host, forceCommit }, path) : undefined;
     this.committed = new CommittedReader(database.beginRead());
     this.consistentIndex = this.committed.consistentIndex;
@@ -382,10 +377,7 @@ class BboltBackend implements Backend {
 
   private scheduleCommit(): void {
     const { operations, bytes } = this.current;
-    if (operations === 1) {
-      this.commitWithin(this.batchIntervalMs);
-      this.idleTimer?.start();
-    }
+    if (operations === 1) this.commitWithin(this.batchIntervalMs);
     const { urgentIntervalMs } = this.options;
     if (bytes >= urgentBytes && urgentIntervalMs !== undefined && !this.current.isUrgent) {
       this.current.isUrgent = true;
@@ -459,7 +451,6 @@ class BboltBackend implements Backend {
     this.isCommitDue = false;
     this.timer?.cancel();
     this.timer = undefined;
-    this.idleTimer?.cancel();
     this.frozen = batch;
     this.frozenDone = this.currentDone;
     this.currentDone = undefined;
@@ -495,7 +486,6 @@ class BboltBackend implements Backend {
     if (this.state !== 'open') return;
     this.failure = new Error('the member has stopped');
     this.state = 'failed';
-    this.idleTimer?.cancel();
     this.timer?.cancel();
     for (const waiter of [this.currentDone, this.belowWaiter]) waiter?.reject(this.stateError());
   }
@@ -503,7 +493,6 @@ class BboltBackend implements Backend {
   private fail(error: unknown): void {
     this.failure = error;
     this.state = 'failed';
-    this.idleTimer?.cancel();
     this.timer?.cancel();
     this.logger.error('failed to commit to the database', { path: this.path, error: String(error) });
     const failed = this.stateError();
@@ -640,7 +629,6 @@ class BboltBackend implements Backend {
       // An open transaction would keep the file locked, also against a member that starts again in this process.
       if (this.frozen !== undefined) await this.frozenCommitted().catch(() => undefined);
       this.state = 'closed';
-      this.idleTimer?.cancel();
       this.timer?.cancel();
       this.committed.close();
       await this.database.close();

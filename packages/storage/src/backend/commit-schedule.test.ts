@@ -254,16 +254,16 @@ test('a failed copy leaves the backend usable, and a failed rename stops it', as
   await assert.rejects(backend.commit(), { code: 'backend/failed' });
 });
 
-test('a batch is committed soon after its last write, and not while writes continue', async () => {
-  const { backend, clock } = await newBackend({ batchIntervalMs: 15_000, idleMs: 600 });
-  for (let main = 1; main <= 20; main++) {
+test('further writes do not delay the commit of a batch', async () => {
+  const { backend, clock } = await newBackend({ batchIntervalMs: 600 });
+  const pending: number[] = [];
+  for (let main = 1; main <= 6; main++) {
     putBytes(backend, 36, main);
-    await clock.advanceAsync(590);
-    assert.equal(backend.pendingBytes(), 100 * main);
+    await clock.advanceAsync(200);
+    pending.push(backend.pendingBytes());
   }
-  await clock.advanceAsync(210);
-  assert.deepEqual([backend.pendingBytes(), clock.timerCount], [0, 0]);
-  putBytes(backend, 1, 21);
+  assert.deepEqual([pending, clock.timerCount], [[100, 200, 0, 100, 200, 0], 0]);
+  putBytes(backend, 1, 7);
   backend.abandon();
   assert.equal(clock.timerCount, 0);
 });

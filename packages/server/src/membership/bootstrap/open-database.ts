@@ -11,8 +11,6 @@ export type DatabaseDeps = Pick<MemberDeps, 'disk' | 'clock' | 'logger' | 'rando
   Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
 
 const urgentIntervalMs = 100;
-/** The file of an idle member has all writes within a second, because people copy that file as a backup. */
-const idleMs = 600;
 const checkpointAgeMsDefault = 60_000;
 const keptBytesMax = 64 * 1024 * 1024;
 /** The sync of a larger checkpoint delays the syncs of the log. */
@@ -119,7 +117,6 @@ export async function openDatabase(
     batchIntervalMs: config.backendBatchIntervalMs,
     // A salvage must know whether authentication is on and who the members are, even if the log is lost.
     urgentIntervalMs: config.backendBatchIntervalMs === batchIntervalMsDefault ? urgentIntervalMs : undefined,
-    idleMs: config.backendBatchIntervalMs === batchIntervalMsDefault ? idleMs : undefined,
     batchLimit: config.backendBatchLimit,
     batchBytesMax: withinQuota(config, batchBytesMax),
     checksums: true,
