@@ -182,6 +182,54 @@ test('the old machine of a moved member waits while the new machine is down', as
   await old;
 });
 
+test('the old directory of a moved member forms no majority with a member that was down during the move', async (t) => {
+  const { urlAt, start, copy, client, first, second, third, warning } = await setUp(t, false);
+  await second.stop();
+  await third.client().cluster.update(third.memberId, [urlAt(3)]);
+  await third.stop();
+  copy();
+  const moved = await start(2, { at: 3, directory: 'copy' });
+  await client.put('a', 'new');
+  await Promise.all([first.stop(), moved.stop()]);
+  const [stale, old] = [start(1), start(2)];
+  const serves = old.then(() => 'the old directory serves');
+  const waits = warning('sends no raft message', ({ reason }) => /was moved/.test(String(reason))).then(() => 'waits');
+  assert.equal(await Promise.race([serves, waits]), 'waits');
+  await start(2, { at: 3, directory: 'copy' });
+  await assert.rejects(old, /this directory is a copy/);
+  assert.equal((await (await stale).client().get('a'))?.value, 'new');
+});
+
+test('a member restarts at its old address after its update while the others run, and then moves beside one', async (t) => {
+  const { urlAt, start, second, third } = await setUp(t, false);
+  await third.client().cluster.update(third.memberId, [urlAt(3)]);
+  await third.stop();
+  const restarted = await start(2);
+  await restarted.client().put('a', '');
+  await Promise.all([restarted.stop(), second.stop()]);
+  await (await start(2, { at: 3 })).client().put('b', '');
+});
+
+test('a member restarts at its old address after the update of two members', async (t) => {
+  const { urlAt, start, client, first, second, third } = await setUp(t, false);
+  const members = [first, second, third];
+  await client.put('a', '');
+  const leaderId = (await client.maintenance.status()).leaderId;
+  const [running, restarted] = members.filter(({ memberId }) => memberId !== leaderId);
+  assert.ok(running && restarted);
+  await client.cluster.update(running.memberId, [urlAt(4)]);
+  await restarted.client().cluster.update(restarted.memberId, [urlAt(3)]);
+  await restarted.stop();
+  await (await start(members.indexOf(restarted))).client().put('a', '');
+});
+
+test('a member that still advertises its old address needs only a majority at its listed address', async (t) => {
+  const { urlAt, start, second, third } = await setUp(t, false);
+  await third.client().cluster.update(third.memberId, [urlAt(3)]);
+  await Promise.all([second.stop(), third.stop()]);
+  await (await start(2, { at: 3, advertised: urlAt(2) })).client().put('a', '');
+});
+
 test('a member starts with its old flags after an operator has listed another address', async (t) => {
   const { urlAt, start, client, third } = await setUp(t, false);
   await third.stop();

@@ -51,7 +51,7 @@ export function inLifecycleOrder(parts: MemberParts): MemberPart[] {
     // A snapshot that `invalidTexts` has demanded must begin before the state closes.
     ...[parts.watches, parts.invalidTexts, { stop: () => context.state.close() }, parts.scrubber, parts.damage],
     // `invalidTexts` and `oldEntries` demand snapshots in the event in which the snapshotter then saves them.
-    ...[parts.oldEntries, parts.snapshotter, parts.spilled, context.instance],
+    ...[parts.oldEntries, parts.snapshotter, parts.spilled, parts.formerUrls, context.instance],
   ];
   return [...usersOfRaft, ...raft, ...data];
 }

@@ -2,6 +2,7 @@ import { readBarrier } from '@quorate/replica/core';
 import { makeMemberId } from '@quorate/state-machine';
 import { fixedPeerUrls } from '../../config/any-port.ts';
 import { CopyCheck } from '../../membership/address/copy-check.ts';
+import { FormerUrlsFile } from '../../membership/address/former-urls-file.ts';
 import { otherListedUrls } from '../../membership/address/other-listed-urls.ts';
 import { hasLeaderEntries } from '../../membership/bootstrap/open-instance.ts';
 import { ClusterPeers } from '../../membership/cluster-peers.ts';
@@ -125,15 +126,20 @@ function buildIdentity(context: PartContext, member: ReturnType<typeof historyOf
       () => {},
     );
   });
-  const copyCheck = new CopyCheck(member, {
-    electionMs: config.electionMs,
-    advertisedUrls: fixedPeerUrls(config),
-    listenUrls: config.listenPeerUrls.map(({ href }) => href),
-    clientUrls: config.advertiseClientUrls.map(({ href }) => href),
-  });
+  const advertisedUrls = fixedPeerUrls(config);
+  const formerUrls = new FormerUrlsFile(context, { directory: context.directory.layout.member, advertisedUrls });
+  const copyCheck = new CopyCheck(
+    { ...member, formerUrls },
+    {
+      electionMs: config.electionMs,
+      advertisedUrls,
+      listenUrls: config.listenPeerUrls.map(({ href }) => href),
+      clientUrls: config.advertiseClientUrls.map(({ href }) => href),
+    },
+  );
   void versions.published.then(() => copyCheck.served());
   const instanceHandler = new InstanceHandler({ ...member, monitor: instanceMonitor, copyCheck }, config);
-  return { instanceMonitor, copyCheck, instanceHandler };
+  return { instanceMonitor, formerUrls, copyCheck, instanceHandler };
 }
 
 /** Returns the step that enables authentication in a new cluster, if the member is configured for that. */

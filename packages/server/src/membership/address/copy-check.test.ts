@@ -10,16 +10,32 @@ import { CopyCheck } from './copy-check.ts';
 
 const instance = { origin: 'founded', id: '00000000000000a1' } as const;
 const [listed, other, elsewhere] = ['http://listed:1', 'http://other:1', 'http://elsewhere:1'];
+/** The list has moved the member away from this URL. */
+const former = 'http://former:1';
 const electionMs = 100;
 const heartbeat = createMessage({ type: MessageType.MsgHeartbeat, from: 2n });
 
 type Process = Partial<InstanceReport> | 'etcd' | 'silent' | 'this-process';
 const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3 } });
 
+interface Listed {
+  /** The URLs of the members 3, 4 and so on. */
+  readonly urls?: readonly string[];
+  readonly learnerIds?: readonly bigint[];
+}
+
 /** Starts member 1, whose log ends with entry 10 of term 3. Its list has member 2 at `other`. */
-async function start(advertised: string, processes: Record<string, Process>, listenUrl = advertised) {
+async function start(
+  advertised: string,
+  processes: Record<string, Process>,
+  listenUrl = advertised,
+  more: Listed = {},
+) {
   const clock = new ManualClock();
-  const members = [listed, other].map((url, i) => double<MemberInfo>({ id: BigInt(i + 1), peerUrls: [url] }));
+  const members = [listed, other, ...(more.urls ?? [])].map((url, i) => {
+    const id = BigInt(i + 1);
+    return double<MemberInfo>({ id, peerUrls: [url], isLearner: more.learnerIds?.includes(id) === true });
+  });
   const [failures, streams, raft] = [[] as unknown[], new Set<bigint>(), { leader: 0n }];
   const instanceAt = async (url: string) => {
     const process = processes[url];
@@ -39,6 +55,7 @@ async function start(advertised: string, processes: Record<string, Process>, lis
       cluster: { members, member: (id) => members.find((member) => member.id === id) },
       peerClient: { instance: instanceAt, members: async () => ({ clusterId: 7n, members: [] }) },
       lastEntry: () => ({ index: 10, term: 3 }),
+      formerUrls: { hasAdvertisedUrls: async () => advertised === former },
       onFatal: (error) => failures.push(error),
     },
     { electionMs, advertisedUrls: [advertised], listenUrls: [listenUrl], clientUrls: ['http://own:2'] },
@@ -201,4 +218,84 @@ test('after a swap of addresses, etcd at the listed URL is no twin', async () =>
 test('a member waits for a silent address while another member is connected to its id', async () => {
   const { outcome } = await start('http://new:1', { [other]: { isConnected: true }, [listed]: 'silent' });
   assert.deepEqual([await outcome(), await outcome()], ['waits', 'waits']);
+});
+
+const [third, fourth, fifth] = ['http://third:1', 'http://fourth:1', 'http://fifth:1'];
+const startAtFormer = (processes: Record<string, Process>, more: Listed = { urls: [third] }) =>
+  start(former, processes, former, more);
+
+test('a member at a former address waits for a voter of each majority that its copy may have formed', async () => {
+  const [three, five] = [{ urls: [third] }, { urls: [third, fourth, fifth] }];
+  const [m3, m4] = [{ memberId: 3n }, { memberId: 4n }];
+  const leader = { hasCaughtUp: true, acknowledgedIndex: 0 };
+  const servedElsewhere = { appliedIndex: 11, clientUrls: ['http://elsewhere:2'] };
+  for (const [name, more, processes, expected] of [
+    ['one of two others', three, { [other]: {} }, 'waits'],
+    ['both others', three, { [other]: {}, [third]: m3 }, 'continues'],
+    ['one etcd', three, { [other]: 'etcd' }, 'waits'],
+    ['etcd and Quorate', three, { [other]: 'etcd', [third]: m3 }, 'continues'],
+    ['one member at both URLs', three, { [other]: {}, [third]: {} }, 'waits'],
+    ['a leader with a majority', three, { [other]: leader }, 'continues'],
+    ['a leader without a majority', three, { [other]: { acknowledgedIndex: 0 } }, 'waits'],
+    ['a follower that has caught up', three, { [other]: { hasCaughtUp: true } }, 'waits'],
+    ['the listed URL leads here', three, { [listed]: 'this-process' }, 'continues'],
+    ['the copy runs', three, { [listed]: twin(12) }, 'stops'],
+    ['the copy has served', three, { [other]: servedElsewhere, [third]: m3 }, 'waits'],
+    ['two of four others', five, { [other]: {}, [third]: m3 }, 'waits'],
+    ['three of four others', five, { [other]: {}, [third]: m3, [fourth]: m4 }, 'continues'],
+    ['the other one of two voters', {}, { [other]: {} }, 'continues'],
+    ['a learner is no witness', { urls: [third, fourth], learnerIds: [4n] }, { [other]: {}, [fourth]: m4 }, 'waits'],
+    ['this member is a learner', { ...three, learnerIds: [1n] }, { [other]: {} }, 'continues'],
+    ['this member is the only voter', { learnerIds: [2n] }, { [other]: {} }, 'continues'],
+  ] as const)
+    assert.equal(await (await startAtFormer(processes, more)).outcome(), expected, name);
+});
+
+test('a message ends the wait at a former address only if its sender knows just the listed URLs', async () => {
+  for (const [knownUrls, expected] of [
+    [[former], 'waits'],
+    [[listed, former], 'waits'],
+    [[listed], 'continues'],
+  ] as const) {
+    const { check, outcome } = await startAtFormer({ [other]: { knownUrls } });
+    assert.equal(check.admits(heartbeat), false);
+    assert.deepEqual(
+      [await outcome(), check.admits(heartbeat), await outcome()],
+      ['waits', expected !== 'waits', expected],
+    );
+  }
+});
+
+test('a member at a former address helps no leader whose log is older than the newest log of a witness', async () => {
+  const { MsgVote, MsgPreVote, MsgVoteResp, MsgPreVoteResp, MsgApp } = MessageType;
+  const startBeside = (index: number, term: number) =>
+    startAtFormer({ [other]: { last: { index, term } }, [third]: { memberId: 3n, last: { index: 9, term: 3 } } });
+  const { check, outcome } = await startBeside(20, 4);
+  assert.equal(await outcome(), 'continues');
+  const admits = (fields: Parameters<typeof createMessage>[0]) => check.admits(createMessage({ from: 3n, ...fields }));
+  for (const type of [MsgVote, MsgPreVote]) {
+    const logs = [
+      { logTerm: 4, index: 19 },
+      { logTerm: 3, index: 30 },
+      { logTerm: 4, index: 20 },
+    ];
+    assert.deepEqual(
+      logs.map((log) => admits({ type, term: 5, ...log })),
+      [false, false, true],
+    );
+  }
+  assert.deepEqual(
+    [MsgVoteResp, MsgPreVoteResp].map((type) => admits({ type, term: 5 })),
+    [false, false],
+  );
+  assert.deepEqual(
+    [3, 4].map((term) => admits({ type: MsgApp, term })),
+    [false, true],
+  );
+  check.served();
+  assert.equal(admits({ type: MsgVoteResp, term: 5 }), true);
+
+  const current = await startBeside(10, 3);
+  await current.outcome();
+  assert.equal(current.check.admits(createMessage({ type: MsgVoteResp, from: 3n, term: 5 })), true);
 });

@@ -6,13 +6,16 @@ import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { dialSlackMs } from '../instance/ask-instance.ts';
 import { EtcdWitnesses } from './etcd-witnesses.ts';
-import { findTwin, glanceForTwin, type TwinSearchDeps } from './find-twin.ts';
+import { type Finding, findTwin, glanceForTwin, type TwinSearch, type TwinSearchDeps } from './find-twin.ts';
+import { FormerAddressCheck } from './former-address-check.ts';
+import type { FormerUrlsFile } from './former-urls-file.ts';
 import { HeldNetwork } from './held-network.ts';
 
 export interface CopyCheckDeps extends TwinSearchDeps {
   readonly logger: Logger;
   readonly random: Random;
   readonly raft: { readonly leader: bigint };
+  readonly formerUrls: Pick<FormerUrlsFile, 'hasAdvertisedUrls'>;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -38,6 +41,8 @@ export class CopyCheck implements CopyGate {
   private readonly options: CopyCheckOptions;
   private readonly witnesses: EtcdWitnesses;
   private network: HeldNetwork | undefined;
+  /** It exists while the member may have started at a former address, and has not served. */
+  private former: FormerAddressCheck | undefined;
   /** It is undefined once the member serves or stops, and if the member has no fixed address. */
   private checked: ReadonlySet<string> | undefined;
   /** The running check. It has URLs if another member has demanded it. */
@@ -49,6 +54,7 @@ export class CopyCheck implements CopyGate {
     this.witnesses = new EtcdWitnesses(deps, options);
     if (options.advertisedUrls.length > 0) this.checked = new Set([...options.advertisedUrls, ...this.listedUrls]);
     if (this.isMoved || this.isIndirect) this.running = {};
+    if (this.isMoved) this.former = new FormerAddressCheck(deps);
   }
 
   /** Returns the network that the member must use. */
@@ -64,9 +70,9 @@ export class CopyCheck implements CopyGate {
    * member that knows other URLs, such a message proves nothing.
    */
   admits(message: Message): boolean {
-    if (!this.witnesses.admits(message)) return false;
+    if (!this.witnesses.admits(message) || this.former?.admits(message) === false) return false;
     if (this.running === undefined) return true;
-    if (this.running.demandedUrls !== undefined) return false;
+    if (this.running.demandedUrls !== undefined || this.former?.isInformed(message.from) === false) return false;
     this.release();
     return true;
   }
@@ -78,12 +84,14 @@ export class CopyCheck implements CopyGate {
   /** A majority has accepted this process, so it is the member from now on. */
   served(): void {
     this.checked = undefined;
+    this.former = undefined;
     this.witnesses.end();
     this.release();
   }
 
   stop(): void {
     this.checked = undefined;
+    this.former = undefined;
     this.witnesses.end();
     this.running = undefined;
   }
@@ -149,14 +157,24 @@ export class CopyCheck implements CopyGate {
     this.network?.release();
   }
 
+  private async search(search: TwinSearch): Promise<Finding> {
+    if (!search.isDemanded && !this.isMoved) return glanceForTwin(this.deps, search);
+    const finding = await findTwin(this.deps, search);
+    if (search.isDemanded || finding.kind !== 'none' || finding.leadsHere) return finding;
+    return (await this.former?.askVoters(search)) ?? finding;
+  }
+
   private async run(): Promise<void> {
     const { deps, running } = this;
     if (running === undefined) return;
     const { advertisedUrls, clientUrls, electionMs } = this.options;
     this.processId ??= nextUint64(deps.random);
     const isDemanded = running.demandedUrls !== undefined;
+    if (this.former !== undefined && !(await deps.formerUrls.hasAdvertisedUrls())) this.former = undefined;
+    if (this.running !== running) return;
     const search = {
       isDemanded,
+      isFormerAddress: this.former !== undefined,
       advertisedUrls,
       clientUrls,
       processId: this.processId,
@@ -166,7 +184,7 @@ export class CopyCheck implements CopyGate {
     const warnings = new RateLimitedLogger(deps.clock, deps.logger);
     for (let round = 0; isDemanded || this.isMoved || this.isIndirect; round++) {
       const urls = running.demandedUrls ?? this.listedUrls;
-      const finding = await (isDemanded || this.isMoved ? findTwin : glanceForTwin)(deps, { ...search, urls });
+      const finding = await this.search({ ...search, urls });
       if (this.checked === undefined) return;
       if (finding.kind === 'twin') return deps.onFatal(copyError([finding.url], finding.evidence));
       if (this.running !== running) return;

@@ -4,13 +4,14 @@ import type { Cluster } from '@quorate/state-machine';
 import { areCompatible } from '@quorate/storage';
 import { type AskingMember, askInstance } from '../instance/ask-instance.ts';
 import type { InstanceReport } from '../instance/instance-protocol.ts';
+import { compareLogEnds, type LogEnd } from './log-end.ts';
 import { otherListedUrls } from './other-listed-urls.ts';
 
 export interface TwinSearchDeps extends AskingMember {
   readonly clock: Clock;
   readonly peerClient: Pick<PeerClient, 'instance' | 'members'>;
   readonly cluster: Pick<Cluster, 'members' | 'member'>;
-  readonly lastEntry: () => { readonly index: number; readonly term: number };
+  readonly lastEntry: () => LogEnd;
 }
 
 export interface TwinSearch {
@@ -24,17 +25,19 @@ export interface TwinSearch {
   readonly graceMs: number;
   /** Another member has asked for this search, so the network works. */
   readonly isDemanded: boolean;
+  /** The list has moved this member away from the advertised URLs. */
+  readonly isFormerAddress: boolean;
 }
 
 /** The member of this cluster that responds at a URL. etcd does not tell its member id. */
-type Answer = { readonly url: string } & (
+export type Answer = { readonly url: string } & (
   | { readonly kind: 'none' | 'etcd' | 'this-process' }
   | { readonly kind: 'other' | 'twin'; readonly report: InstanceReport }
 );
 
 /** A twin is another process with the member id and the instance id of this member, whose log is not older. */
-type Finding = { readonly askedUrls: readonly string[] } & (
-  | { readonly kind: 'none' }
+export type Finding = { readonly askedUrls: readonly string[] } & (
+  | { readonly kind: 'none'; readonly leadsHere?: boolean }
   | { readonly kind: 'twin'; readonly url: string; readonly evidence: string }
   | { readonly kind: 'doubt'; readonly reason: string; readonly advice: string }
 );
@@ -52,7 +55,8 @@ export async function findTwin(deps: TwinSearchDeps, search: TwinSearch): Promis
   const { answers, askedUrls } = await survey(deps, search);
   const found = judgeTwin(deps, search, answers);
   if (found !== undefined) return { ...found, askedUrls };
-  const doubt = leadHere(search.urls, answers) ? undefined : findDoubt(deps, search, answers);
+  if (leadHere(search.urls, answers)) return { kind: 'none', leadsHere: true, askedUrls };
+  const doubt = findDoubt(deps, search, answers);
   return doubt === undefined ? { kind: 'none', askedUrls } : { kind: 'doubt', ...doubt, askedUrls };
 }
 
@@ -70,7 +74,7 @@ function judgeTwin(deps: TwinSearchDeps, { isDemanded }: TwinSearch, answers: re
   const own = deps.lastEntry();
   const { last = own } = twin.report;
   const ends = `Its log ends with entry ${last.index} of term ${last.term}, and this log with entry ${own.index} of term ${own.term}.`;
-  if ((last.term - own.term || last.index - own.index) >= 0) {
+  if (compareLogEnds(last, own) >= 0) {
     // Only within one term does the longer log contain the shorter one.
     const evidence = last.term === own.term ? ends : `${ends} ${keepDirectory}`;
     return { kind: 'twin', url: twin.url, evidence } as const;
@@ -110,13 +114,14 @@ async function survey(deps: TwinSearchDeps, search: TwinSearch) {
 }
 
 function findDoubt(deps: TwinSearchDeps, search: TwinSearch, answers: readonly Answer[]) {
-  const { advertisedUrls, isDemanded } = search;
+  const { advertisedUrls, isDemanded, isFormerAddress } = search;
   const others = answers.flatMap((one) => (one.kind === 'other' ? { url: one.url, ...one.report } : []));
   const witness = others.find(({ isConnected }) => isConnected);
   if (witness !== undefined)
     return { reason: `the member at ${witness.url} is connected to a process with this id`, advice: stopOther };
   // A refusal counts only while a member with newer data than this directory upholds it.
-  const newer = others.filter(({ appliedIndex }) => isDemanded && appliedIndex > deps.lastEntry().index);
+  const mayBeOld = isDemanded || isFormerAddress;
+  const newer = others.filter(({ appliedIndex }) => mayBeOld && appliedIndex > deps.lastEntry().index);
   const urls = isDemanded ? newer.flatMap(({ knownUrls }) => knownUrls ?? []) : search.urls;
   // A process publishes its client URLs when it starts.
   const own = [...search.clientUrls, ...(deps.cluster.member(deps.memberId)?.clientUrls ?? [])];
@@ -133,10 +138,11 @@ function findDoubt(deps: TwinSearchDeps, search: TwinSearch, answers: readonly A
   return isConnected ? undefined : { reason: 'no other member responds', advice: startOthers };
 }
 
-async function ask(deps: TwinSearchDeps, { processId, timeoutMs }: TwinSearch, url: string): Promise<Answer> {
+export async function ask(deps: TwinSearchDeps, search: TwinSearch, url: string, catchesUp = false): Promise<Answer> {
+  const { processId, timeoutMs } = search;
   const { peerClient, clusterId, memberId, instance } = deps;
   try {
-    const report = await askInstance(deps, url, timeoutMs);
+    const report = await askInstance(deps, url, timeoutMs, { catchesUp, samples: [] });
     if (report === undefined)
       return { url, kind: (await peerClient.members(url, timeoutMs)).clusterId === clusterId ? 'etcd' : 'none' };
     const own = instance.current;
