@@ -52,6 +52,7 @@ export * from './member-urls.ts';
 export * from './raft-fields.ts';
 export * from './services.ts';
 export { headersOfProtocols, headersProtocol, protocolsOfHeaders } from './socket-headers.ts';
+export * from './users-digest.ts';
 export { decodeUtf8, decodeUtf8Lossy, encodeUtf8Shared, utf8Length, writeUtf8 } from './utf8.ts';
 export { etcdVersion } from './version.ts';
 export * from './watch-messages.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { GrpcStatus } from '@quorate/api';
+import { GrpcStatus, usersDigestStatus } from '@quorate/api';
 import { type Client, EtcdError } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
@@ -164,6 +164,67 @@ test('an equal count of changes does not prove the users of a time without a job
     (await setup.usersGaps()).map(({ firstRevision, lastRevision }) => [firstRevision, lastRevision]),
     [[3, 4]],
   );
+});
+
+test('a reconnection causes a snapshot only if a password has changed meanwhile', async (t) => {
+  const { setup, client, member } = await start(t);
+  await client.auth.grantRole('root', 'root');
+  await client.auth.enable();
+  const root = member.client({ credentials: { user: 'root', password: 'pw' } });
+  let [isCut, cuts] = [false, 0];
+  const cuttable = observed(root, ({ created }) => {
+    // Only the responses of a watch have this field.
+    if (!isCut || created === undefined) return;
+    cuts++;
+    throw new Error('the connection is lost');
+  });
+  const backup = await setup.start(cuttable);
+  const snapshotsAfter = async (meanwhile: () => Promise<unknown>) => {
+    await put(root, backup);
+    [isCut, cuts] = [true, 0];
+    await root.put('key', '2');
+    await until('the end of the watch', () => cuts > 0);
+    await meanwhile();
+    isCut = false;
+    await put(root, backup);
+    await backup.flush();
+    assert.equal((await setup.usersAt()).doubt, undefined);
+    return setup.names('snapshots').length;
+  };
+  assert.equal(await snapshotsAfter(async () => {}), 1);
+  assert.equal(await snapshotsAfter(() => root.auth.changePassword('leaver', 'new')), 2);
+  assert.equal(await snapshotsAfter(async () => {}), 2);
+});
+
+test('the digest of the users tells apart equal counts of changes, and only root gets it', async (t) => {
+  const digestOf = (client: Client) => client.call(usersDigestStatus, {});
+  const digestAfter = async (change: (client: Client) => Promise<unknown>) => {
+    await using member = await startQuorate({ inMemory: true, flags: { 'bcrypt-cost': 4 } });
+    await change(member.client());
+    const { authRevision, digest } = await digestOf(member.client());
+    assert.equal(authRevision, 2);
+    return digest;
+  };
+  const changes = [
+    (client: Client) => client.auth.addRole('a'),
+    (client: Client) => client.auth.addRole('a'),
+    (client: Client) => client.auth.addRole('b'),
+    (client: Client) => client.auth.addUser('a', 'one'),
+    (client: Client) => client.auth.addUser('a', 'two'),
+  ];
+  const digests = await Promise.all(changes.map(digestAfter));
+  assert.deepEqual(
+    digests.map((digest) => digests.indexOf(digest)),
+    [0, 0, 2, 3, 4],
+  );
+
+  const { client, member } = await start(t);
+  await client.auth.grantRole('root', 'root');
+  await client.auth.enable();
+  const clientOf = (user: string) => member.client({ credentials: { user, password: 'pw' } });
+  assert.match((await digestOf(clientOf('root'))).digest ?? '', /^[0-9a-f]{64}$/);
+  await assert.rejects(digestOf(clientOf('leaver')), /permission denied/);
+  await assert.rejects(digestOf(client), /user name is empty/);
 });
 
 test('a restore of etcd 3.4 warns that the job cannot see a new password', async (t) => {

@@ -21,6 +21,8 @@ export interface UsersSpan {
    * because a cluster that was rolled back can reach the same count. The entries of the snapshots then name the span.
    */
   readonly checksum?: string | undefined;
+  /** The id of an earlier span with the same digest of the users. The entries of the snapshots then name that span. */
+  readonly sameAs?: string | undefined;
   /** The job has read this mark after the first poll. It is missing if the cluster has never had users or roles. */
   readonly from?: Mark | undefined;
   /** The job has read this mark before the last poll. */
@@ -51,6 +53,9 @@ export const compareMarks = (a: Mark, b: Mark): number => a.revision - b.revisio
 export const latestSpanFirst = (a: UsersSpan, b: UsersSpan): number =>
   compareMarks(b.until, a.until) || (b.end ?? '').length - (a.end ?? '').length;
 
+/** Returns the id by which the entry of a snapshot names the users of a span. */
+export const usersIdOf = ({ id, sameAs = id }: UsersSpan): string => sameAs;
+
 /** Tells whether a snapshot has the users of a span. */
 export const isInSpan = (snapshot: { readonly users?: string; readonly span?: string | undefined }, span: UsersSpan) =>
-  snapshot.span === span.id || (span.checksum !== undefined && span.checksum === snapshot.users);
+  snapshot.span === usersIdOf(span) || (span.checksum !== undefined && span.checksum === snapshot.users);

@@ -1,4 +1,12 @@
-import { etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
+import {
+  etcdserverpb,
+  GrpcStatus,
+  type Init,
+  instanceStatus,
+  type Method,
+  services,
+  usersDigestStatus,
+} from '@quorate/api';
 import {
   AuthenticationError,
   CompactedError,
@@ -67,6 +75,9 @@ const summaryOf = (responses: readonly unknown[]) => ({
   checksum: checksumOfUsers(responses),
   calls: responses.length,
 });
+
+const summaryOfStatus = ({ enabled, authRevision }: etcdserverpb.AuthStatusResponse) =>
+  summaryOf([[enabled, authRevision]]);
 
 /** The unary calls of a job. None of them changes data. */
 export class ClusterReads {
@@ -150,8 +161,20 @@ export class ClusterReads {
     );
     if (status === undefined) return this.listUsers();
     const areCounted = status.authRevision > 1;
-    const summary = summaryOf([[status.enabled, status.authRevision]]);
+    const summary = summaryOfStatus(status);
     return { ...summary, areCounted, isUntouched: !areCounted && !status.enabled, isPartial: false };
+  }
+
+  /**
+   * Reads a digest of the users, their passwords and the roles, which only Quorate has.
+   * @returns undefined if the member has none, or if the users have changed since `read`
+   */
+  async usersDigest(read: UsersRead): Promise<string | undefined> {
+    const status = await this.call(usersDigestStatus, {}).catch((error: unknown) =>
+      // A user without the role root gets a clearer error from the snapshot.
+      error instanceof PermissionDeniedError ? undefined : Promise.reject(error),
+    );
+    return status !== undefined && summaryOfStatus(status).checksum === read.checksum ? status.digest : undefined;
   }
 
   private async listUsers(): Promise<UsersRead> {

@@ -3,6 +3,7 @@ import { crc32c } from '@quorate/base';
 import type { Snapshot } from '../catalog/timeline.ts';
 import { snapshotName } from '../format/names.ts';
 import { databaseOf } from '../format/snapshot-digest.ts';
+import { usersIdOf } from '../format/users.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext } from './contract.ts';
 import { readMembers, type Session } from './session.ts';
@@ -82,7 +83,7 @@ export async function saveSnapshot(
     const fields = { low, high, timeMs, users, job, isEncrypted: encoding.keys !== '' };
     const name = snapshotName(timeline, fields);
     await store.write(name, counted(encoding.encrypt(checked(blobs(first)))));
-    const span = polls?.span.id;
+    const span = polls && usersIdOf(polls.span);
     return { ...fields, name, bytes, checksum, runMs, isSuspect: false, members: [...members], span, polls };
   } finally {
     scope.end(new Error('the snapshot has ended'));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { delay } from '@quorate/base';
 import { PermissionDeniedError } from '@quorate/client';
+import type { FakeCluster } from '../testing/fake-cluster.ts';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
 import { TimelineWriter } from './timeline-writer.ts';
 
@@ -50,6 +51,58 @@ test('a new job saves the users again, because an equal count of their changes p
   setup.cluster.users[0] = 'bob';
   await setup.run();
   assert.deepEqual([setup.snapshotReasons, await setup.usersAt()], [[firstReason, usersReason], { names: ['bob'] }]);
+});
+
+test('a reconnection causes no snapshot if the digest of the users is unchanged', async (t) => {
+  const setup = new SimulatedSetup(t);
+  setup.cluster.addUser('ann');
+  const job = await setup.run();
+  for (let i = 0; i < 3; i++) {
+    await setup.write('a=1');
+    setup.cluster.disconnect();
+    for (const change of ['b=1', 'b=2']) setup.cluster.write(change);
+    await setup.pass(6000);
+  }
+  await setup.write('c=1');
+  assert.deepEqual([await setup.stop(job), setup.snapshotReasons], [undefined, [firstReason]]);
+  for (const revision of [4, 7, 10, 11]) assert.deepEqual(await setup.usersAt({ revision }), { names: ['ann'] });
+  assert.match((await setup.usersAt({ revision: 6 })).doubt ?? '', /unknown/);
+});
+
+test('a reconnection causes a snapshot unless a digest proves the saved users', async (t) => {
+  const cases: Record<string, readonly [instance: string, change: (cluster: FakeCluster) => unknown, string[]]> = {
+    'a change': ['one', (cluster) => cluster.addUser('bob'), ['ann', 'bob']],
+    'a reset, and another change with the same count': ['one', ({ users }) => users.fill('bob'), ['bob']],
+    'etcd, which has no digest': ['', () => {}, ['ann']],
+  };
+  for (const [name, [instance, change, names]] of Object.entries(cases)) {
+    const setup = new SimulatedSetup(t);
+    const { cluster } = setup;
+    cluster.instance = instance;
+    cluster.addUser('ann');
+    await setup.run();
+    await setup.write('a=1');
+    cluster.disconnect();
+    change(cluster);
+    await setup.pass(6000);
+    await setup.write('a=2');
+    assert.deepEqual([setup.snapshotReasons, await setup.usersAt()], [[firstReason, usersReason], { names }], name);
+  }
+});
+
+test('a snapshot after a reconnection has the users of the polls before and after it', async (t) => {
+  const setup = new SimulatedSetup(t);
+  setup.cluster.addUser('ann');
+  await setup.run({ snapshotIntervalMs: 20_000 });
+  await setup.write('a=1');
+  setup.cluster.disconnect();
+  await setup.pass(20_000);
+  setup.cluster.disconnect();
+  await setup.pass(6000);
+  await setup.write('a=2');
+  setup.files.delete(setup.names('snapshots')[0] ?? '');
+  assert.deepEqual(setup.snapshotReasons, [firstReason, 'the interval is over']);
+  assert.deepEqual(await setup.usersAt(), { names: ['ann'] });
 });
 
 test('changes of users cause a snapshot at most every five seconds, unless a flush waits', async (t) => {

@@ -3,6 +3,7 @@ import { formatDuration } from '@quorate/text-formats';
 import type { Period } from '../catalog/periods.ts';
 import type { Snapshot } from '../catalog/timeline.ts';
 import { isSuspect } from '../format/manifest.ts';
+import { usersIdOf } from '../format/users.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import { HashKeeper } from './hash-keeper.ts';
@@ -120,9 +121,11 @@ export class SnapshotKeeper {
     users.markSaved(users.last);
   }
 
-  /** An equal count of changes proves nothing, so a snapshot must have been saved between these very polls. */
+  /**
+   * An equal count of changes proves nothing, so a snapshot must belong to these polls, or to polls with their digest.
+   */
   private hasUsersOf({ read, span }: EqualPolls): boolean {
-    return read.checksum === this.last?.users && (!read.areCounted || this.savedSpan === span.id);
+    return read.checksum === this.last?.users && (!read.areCounted || this.savedSpan === usersIdOf(span));
   }
 
   private isLastSuspect(): boolean {

@@ -1,4 +1,4 @@
-import type { Mark, UsersSpan } from '../format/users.ts';
+import { type Mark, type UsersSpan, usersIdOf } from '../format/users.ts';
 import type { RunClock } from './clocks.ts';
 import { isDenied, type UsersRead } from './cluster-reads.ts';
 import type { JobContext, JobOptions } from './contract.ts';
@@ -8,6 +8,8 @@ import type { Session } from './session.ts';
 /** The polls of one session that have found the same users and roles, one after the other. */
 export interface EqualPolls {
   readonly read: UsersRead;
+  /** Unlike the count of changes, the digest proves equal users across sessions. etcd has none. */
+  readonly digest: string | undefined;
   span: UsersSpan;
   /** The monotonic time at which the last of these polls began. */
   startMs: number;
@@ -100,13 +102,14 @@ export class UserPoller {
     // After a linearizable read, the member knows every entry that was committed before the poll.
     const { revision, untilMs: timeMs, job } = await checkHead();
     const until = { revision, timeMs, job, runMs };
-    const { raftIndex } = await checkStatus();
+    const { raftIndex, instance } = await checkStatus();
     const { last } = this;
     // etcd passes the reads of users through its log, so an idle cluster is not asked.
     const isIdle = maySkip && raftIndex === this.raftIndex && revision === last?.span.until.revision;
     const read = isIdle ? last.read : await reads.users();
     const nextIndex = isIdle ? raftIndex : Math.min(raftIndex + read.calls, (await checkStatus()).raftIndex);
     const isSame = read.checksum === last?.read.checksum;
+    const digest = !isSame && read.areCounted && instance !== undefined ? await reads.usersDigest(read) : undefined;
     const from = isSame ? undefined : await checkHead();
     scope.signal.throwIfAborted();
     this.raftIndex = nextIndex;
@@ -116,7 +119,10 @@ export class UserPoller {
     }
     this.end('changed');
     const first = { revision: from.revision, timeMs: from.byMs, job: from.job, runMs: run.next() };
-    this.last = { read, startMs, span: spanOf(read, first, until) };
+    const { saved } = this;
+    // The time since the saved polls gets no span: the users may have been others until the disks were reset.
+    const sameAs = digest !== undefined && digest === saved?.digest ? usersIdOf(saved.span) : undefined;
+    this.last = { read, digest, startMs, span: { ...spanOf(read, first, until), ...(sameAs && { sameAs }) } };
     return this.last;
   }
 

@@ -1,4 +1,4 @@
-import { etcdserverpb, GrpcStatus, leasepb, type Method, mvccpb } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, leasepb, type Method, mvccpb, usersDigestStatus } from '@quorate/api';
 import { type Clock, concatBytes, copyBytes, crc32c, latin1FromBytes, latin1ToBytes, MemoryDisk } from '@quorate/base';
 import { sha256 } from '@quorate/base/node';
 import { double } from '@quorate/base/testing';
@@ -59,8 +59,10 @@ export class FakeCluster {
       this.calls.push(name);
       return this.onCall(name, request, signal);
     };
-    const call = async ({ name }: Method<object, object>, request: Request, options: Options) =>
-      (await begin(name, request, options)) ?? this.respond(name, request);
+    const call = async (method: Method<object, object>, request: Request, options: Options) => {
+      const response = (await begin(method.name, request, options)) ?? this.respond(method.name, request);
+      return method === usersDigestStatus ? { ...response, digest: this.users.join() } : response;
+    };
     const [snapshot, watch] = [this.snapshot.bind(this), this.watch.bind(this)];
     async function* stream(method: Method<object, object>, request: etcdserverpb.WatchRequest, options: Options) {
       const given = await begin(method.name, {}, options);

@@ -43,6 +43,7 @@ export function registerServices(server: GrpcServer, member: MemberContext, part
     releases,
     logger,
     passwordForm,
+    sha256: context.sha256,
   });
   registerConcurrency(server, member, parts.remover);
   registerLoad(server, member, parts.load);

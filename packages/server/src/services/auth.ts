@@ -3,18 +3,21 @@ import {
   type ErrorSymbol,
   emptyBytes,
   encodeBase64,
+  encodeUsersDigestField,
   errors,
   etcdserverpb,
   isUtf8Text,
   type MessageCodec,
   services,
 } from '@quorate/api';
-import { type Logger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { concatBytes, equalBytes, type Logger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
+import { digestUsers } from '../auth/digest-users.ts';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
 import type { AuthenticatedUser, TokenProvider } from '../auth/token-provider.ts';
 import { failCall, failUnexpectedly, replyMessage } from '../calls/responses.ts';
+import type { Digest } from '../contracts/member-deps.ts';
 import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import { type PasswordForm, passwordFormFor } from '../membership/versions/password-form.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
@@ -36,9 +39,11 @@ export interface AuthSource {
   readonly logger: Logger;
   /** Returns the format of passwords in the log. */
   passwordForm(): PasswordForm;
+  sha256(): Digest;
 }
 
 const { methods } = services.Auth;
+const digestRequest = encodeUsersDigestField();
 type Header = etcdserverpb.ResponseHeader;
 type Login = etcdserverpb.AuthenticateRequest;
 
@@ -49,7 +54,9 @@ export function registerAuth(server: GrpcServer, member: MemberContext, source: 
       propose(call, member, route, canonicalEncoding(route.request, request, bytes));
     });
   }
-  serveMethod(server, member, status, (call) => serveStatus(call, member, source));
+  serveMethod(server, member, status, (call, _, bytes) =>
+    (equalBytes(bytes, digestRequest) ? serveDigest : serveStatus)(call, member, source),
+  );
   serveMethod(server, member, methods.UserAdd, (call, { name, password, options: given }) => {
     // The first patches of 3.4 store no password without the options.
     const options = { noPassword: given?.noPassword ?? false };
@@ -152,6 +159,18 @@ function serveStatus(call: UnaryCall, member: MemberContext, source: AuthSource)
       const { isEnabled, revision: authRevision } = source.auth;
       const revision = member.revision();
       status.reply(call, makeHeader(member), { kind: 'auth-status', isEnabled, authRevision, revision });
+    });
+  });
+}
+
+/** Only an administrator gets the digest, because it confirms a guess of the users and roles. */
+function serveDigest(call: UnaryCall, member: MemberContext, { auth, reads, sha256 }: AuthSource): void {
+  serveLinearizableRead(reads, call, () => {
+    member.access.asAdmin(call, () => {
+      const fields = { header: makeHeader(member), enabled: auth.isEnabled, authRevision: auth.revision };
+      const field = encodeUsersDigestField(digestUsers(auth, sha256()));
+      const bytes = concatBytes([etcdserverpb.AuthStatusResponse.encode(fields), field]);
+      call.reply(bytes, 0, bytes.length);
     });
   });
 }
