@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DecodeError, mvccpb } from '@quorate/api';
-import { concatBytes, crc32c, latin1ToBytes } from '@quorate/base';
+import { concatBytes, crc32c, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { sha256 } from '@quorate/base/node';
 import { BackupSetup } from '../testing/backup-setup.ts';
 import { hash, jobs, segment, snapshot, timelineId } from '../testing/named-files.ts';
@@ -66,6 +66,10 @@ test('a segment is read only with its checksum, a known version and its own name
   assert.deepEqual([loaded.header, [...loaded.content]], [header, [1, 2]]);
   for (const wrong of [bytes.with(-5, 9), Uint8Array.of(0)]) await assert.rejects(load(wrong), /checksum is wrong/);
   await assert.rejects(load(withChecksum('')), /it is no segment/);
+  const tooLong = encodeSegment({ ...header, keys: 'k'.repeat(4096) }, bytes);
+  for (const wrong of [tooLong, withChecksum(`x${latin1FromBytes(bytes)}`)])
+    await assert.rejects(load(wrong), /no segment/);
+  await assert.rejects(load(withChecksum('quorate-changes 0\n{}\n')), { code: 'backup/version' });
   await assert.rejects(load(withChecksum('quorate-changes 2\n{}\n')), { code: 'backup/version' });
   await assert.rejects(load(encodeSegment({ ...header, name: 'other' }, bytes)), /content of another segment/);
 });
