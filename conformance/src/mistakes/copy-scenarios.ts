@@ -141,8 +141,6 @@ async function restartMirror(source: Shell, target: Shell): Promise<void> {
   await stop(child, 'SIGKILL');
   await whenCount(target, 4);
   await source.run('quorate ctl del config/key0');
-  const { header } = JSON.parse(await source.run('quorate ctl put other 1 -w json'));
-  await source.run(`quorate ctl compaction ${header.revision}`);
   child = source.start(mirror);
   await whenCount(target, 3);
   await stop(child, 'SIGKILL');

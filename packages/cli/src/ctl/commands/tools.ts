@@ -67,8 +67,8 @@ If the lock cannot be renewed, the command and its children are stopped before a
     usage: '[options] <destination>',
     summary: 'Copies keys to another cluster, and then keeps copying their changes',
     description: `Copies keys to another cluster, and then keeps copying their changes. The copy of a key with a lease gets a lease that
-the command renews as long as the original lease lives. After a restart, the command deletes the keys that it has written
-and the source has deleted. If it cannot tell whether a key is its own, it stops and names the choices.`,
+the command renews as long as the original lease lives. The command keeps its position in a key of the destination, and
+continues there after a restart. If the source no longer has that position, the command may stop and name the choices.`,
     group: utility,
     flags: [
       flag('prefix', 'string', 'copies the keys that begin with this text'),
@@ -79,14 +79,19 @@ and the source has deleted. If it cannot tell whether a key is its own, it stops
       flag('dest-prefix', 'string', 'replaces the prefix of the keys with this text at the destination'),
       flag('no-dest-prefix', 'bool', 'removes the prefix of the keys'),
       flag(
+        'position-key',
+        'string',
+        'the key of the destination in which the command keeps its position, or none; by default a key below __quorate/mirror/',
+      ),
+      flag(
         'state-file',
         'string',
-        'the file that records which keys the command has written; by default a file in ~/.local/state/quorate',
+        'the state file of an earlier build, which is read if the destination has no position',
       ),
       flag(
         'unknown-keys',
         'string',
-        'what to do with keys that only the destination has, and that an earlier mirror may have written: stop, keep or delete',
+        'what to do with keys that only the destination has, if the source no longer has the position: stop, keep or delete',
         { default: 'stop', choices: ['stop', 'keep', 'delete'] },
       ),
       ...destinationFlags,

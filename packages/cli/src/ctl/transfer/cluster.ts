@@ -90,7 +90,7 @@ export const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'Err
 /** Tells whether a write limit rejects the write now, and will accept it later. */
 const isTooFast = (error: unknown): boolean => error instanceof EtcdError && reportsWriteRate(error.message);
 
-function isTooLarge(error: unknown): boolean {
+export function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;
   const { code, symbol } = error;
   // The limit of gRPC has no name in etcd.
