@@ -105,7 +105,7 @@ for (const kind of ['quorate', 'etcd37'] as const) {
   test(`a mirror continues after a crash of its ${kind} destination during a write`, options, async (t) => {
     const { members, source, target, start, whenCopied } = await setUp(t, kind);
     const relay = await startRelay(t, members.target.port);
-    start({ to: relay.url });
+    const mirror = start({ to: relay.url });
     await whenCopied();
     const isHeld = relay.lose('request', 'k/unsent');
     await source.put('k/unsent', '');
@@ -118,6 +118,7 @@ for (const kind of ['quorate', 'etcd37'] as const) {
     await members.target.restart();
     await whenCopied();
     for (const key of ['k/unsent', 'k/applied']) assert.equal((await target.get(key))?.version, 1, key);
+    assert.doesNotMatch(mirror.stderr, /compares the keys again/);
   });
 
   test(`a mirror splits only the revisions that its ${kind} destination cannot accept`, options, async (t) => {
