@@ -6,6 +6,7 @@ import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts';
 import { isMisdirected, type MemberPeerSource, type PeerTransport, type RaftPeerSource } from './peer-source.ts';
 import { decodeUrls, PeerHeader, type ReadHeader } from './protocol/headers.ts';
 import { makePeerRoutes } from './routes/peer-routes.ts';
+import { ForeignPeers } from './transport/foreign-peers.ts';
 import { Peer, Remote } from './transport/peer.ts';
 import type { PeerContext } from './transport/peer-context.ts';
 import { PeerMetrics } from './transport/peer-metrics.ts';
@@ -73,14 +74,16 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     const { memberId, clusterId } = source;
     const { serverVersion = etcdVersion, peerUrls } = options;
     const copyGate = member?.copyGate;
+    // The doctor examines only members of etcd clusters.
+    const doctorMetrics = member === undefined ? noMetrics : deps.metrics;
     this.context = {
       clock: deps.clock,
       logger: deps.logger,
       warnings: new RateLimitedLogger(deps.clock, deps.logger),
       dialer: deps.dialer,
       metrics: new PeerMetrics(deps.metrics, memberId),
-      // These are for the doctor, which examines only members of etcd clusters.
-      urlMetrics: new UrlMetrics(member === undefined ? noMetrics : deps.metrics, peerUrls),
+      urlMetrics: new UrlMetrics(doctorMetrics, peerUrls),
+      foreignPeers: new ForeignPeers({ clock: deps.clock, metrics: doctorMetrics }),
       limits: { ...defaultPeerLimits, ...options.limits },
       source,
       reports: new Reports(deps.clock, source),
@@ -173,6 +176,7 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
   stop(): Promise<void> {
     this.isStopped = true;
     this.context.reports.stop();
+    this.context.foreignPeers.stop();
     for (const peer of this.peers.values()) this.stopPeer(peer);
     for (const remote of this.remotes.values()) remote.stop();
     this.peers.clear();

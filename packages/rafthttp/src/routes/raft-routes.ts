@@ -206,6 +206,7 @@ export class RaftRoutes {
     const check = checkSender((name) => request.header(name), this.context.local);
     if (check === 'ok') return this.rejectPossibleCopy(request, headers);
     if (check === 'malformed') return { kind: 'abort' };
+    if (check === 'cluster ID mismatch') this.context.foreignPeers.record((name) => request.header(name));
     const host = request.remote.replace(/:\d*$/, '');
     const fields = { remote: request.remote, path: request.path, error: check };
     this.context.warnings.warn(`${host} ${check}`, 'request was refused', fields);

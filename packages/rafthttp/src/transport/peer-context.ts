@@ -3,6 +3,7 @@ import type { PeerDialer } from '../peer-http.ts';
 import type { PeerLimits } from '../peer-limits.ts';
 import type { CopyGate, RaftPeerSource } from '../peer-source.ts';
 import type { LocalPeer, ReadHeader } from '../protocol/headers.ts';
+import type { ForeignPeers } from './foreign-peers.ts';
 import type { PeerMetrics } from './peer-metrics.ts';
 import type { Reports } from './reports.ts';
 import type { UrlMetrics } from './url-metrics.ts';
@@ -14,6 +15,7 @@ export interface PeerContext {
   readonly warnings: RateLimitedLogger;
   readonly metrics: PeerMetrics;
   readonly urlMetrics: UrlMetrics;
+  readonly foreignPeers: ForeignPeers;
   readonly dialer: PeerDialer;
   readonly limits: PeerLimits;
   readonly source: RaftPeerSource;
