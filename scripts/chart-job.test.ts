@@ -19,11 +19,19 @@ import { databaseServer, receiveSnapshot } from '../deploy/helm/quorate/job/send
 
 const hourMs = 3_600_000;
 const requestAt = (hour: number, from = 'backup') => ({ requestedAt: new Date(hour * hourMs).toISOString(), from });
-const empty = { state: 'empty', last: undefined, revision: 0 };
+const empty = { state: 'empty', last: undefined, revision: 0, keys: 0 };
 
 function volumesOf(...changes: object[]) {
   const voters = changes.map((_, ordinal) => `q-${ordinal}`);
-  const usual = { state: 'usable', clusterId: 'c', instanceId: 'i', voters, revision: 9, last: { term: 2, index: 9 } };
+  const usual = {
+    state: 'usable',
+    clusterId: 'c',
+    instanceId: 'i',
+    voters,
+    revision: 9,
+    keys: 2,
+    last: { term: 2, index: 9 },
+  };
   return voters.map((pod, ordinal) => ({ ...usual, pod, owner: pod, ...changes[ordinal] }) as Volume);
 }
 
@@ -235,7 +243,7 @@ test('the job continues with the newest log, and leaves each doubt to a person',
   assert.throws(() => choose({ owner: 'other-0' }), /q-0 has the data of other-0/);
   assert.throws(() => choose({ owner: undefined }), /no member of its cluster/);
   assert.throws(() => choose({ voters: ['q-0', 'q-1', 'm1'] }), /m1 is no pod/);
-  assert.throws(() => choose({ revision: 1 }), /No volume has keys/);
+  assert.throws(() => choose({ revision: 5e12, keys: 0 }), /No volume has keys/);
 });
 
 test('only a pod with the secret receives the database, as a snapshot with its digest', async (t) => {

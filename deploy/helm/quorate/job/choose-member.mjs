@@ -1,9 +1,13 @@
+import { likelyKinship, relateHistories } from 'quorate/client';
 import { PermanentError } from './retry.mjs';
 
 /** @typedef {import('@quorate/recovery').FilesSummary & { pod: string }} Volume */
 
 /** @type {(one: Volume, other: Volume) => number} Sorts the newest log first, as an election does. */
 const byLog = ({ last: a }, { last: b }) => (b?.term ?? 0) - (a?.term ?? 0) || (b?.index ?? 0) - (a?.index ?? 0);
+
+/** @param {Volume} volume */
+const historyOf = ({ clusterId, instanceId }) => ({ clusterId, instance: instanceId });
 
 /**
  * Returns the ordinal of the member with which the recovered cluster begins.
@@ -29,14 +33,13 @@ function newestOf(volumes) {
   const unusable = volumes.find(({ state }) => state === 'unusable');
   if (unusable !== undefined) throw doubt(`${unusable.pod} has damaged or incomplete files, which may be the newest.`);
   const filled = volumes.filter(({ last }) => (last?.index ?? 0) > 0).sort(byLog);
-  if (filled.every(({ revision }) => revision <= 1)) throw doubt('No volume has keys.');
+  if (filled.every(({ keys }) => keys === 0)) throw doubt('No volume has keys.');
   const [newest] = filled;
-  for (const { pod, owner = pod, clusterId, instanceId } of filled) {
+  for (const volume of filled) {
+    const { pod, owner = pod } = volume;
     if (owner !== pod) throw doubt(`${pod} has the data of ${owner}.`);
-    if (
-      pod !== newest.pod &&
-      (clusterId !== newest.clusterId || instanceId === undefined || instanceId !== newest.instanceId)
-    )
+    // No pod sees two volumes, so the job cannot compare their contents.
+    if (volume !== newest && likelyKinship(relateHistories(historyOf(newest), historyOf(volume))) !== 'same')
       throw doubt(`${newest.pod} and ${pod} may have two histories.`);
   }
   if (newest.owner === undefined) throw doubt(`${newest.pod} has the newest log, but is no member of its cluster.`);

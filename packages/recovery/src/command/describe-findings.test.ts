@@ -77,13 +77,14 @@ test('the report shows the newest keys, the gravest damage, and an age in at lea
 
 test('a summary tells a program whether the files are usable, and whose they are', () => {
   const members = [member(1), member(2, { isLearner: true }), member(3)];
-  assert.deepEqual(summarizeFiles(copy({ members })), {
+  assert.deepEqual(summarizeFiles(copy({ members, database: database(5, 9) })), {
     state: 'usable',
     owner: 'm1',
     clusterId: '7',
     instanceId: 'a',
     voters: ['m1', 'm3'],
     revision: 5,
+    keys: 3,
     last: { index: 10, term: 2 },
   });
   const copies = [copy({}, { kind: 'empty' }), copy({}, incomplete), damaged, copy({ mayLackEntries: true })];

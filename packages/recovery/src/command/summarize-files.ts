@@ -12,12 +12,14 @@ export interface FilesSummary {
   readonly instanceId?: string | undefined;
   readonly voters: readonly string[];
   readonly revision: number;
+  /** The number of keys at that revision. */
+  readonly keys: number;
   /** The last entry of the log. */
   readonly last?: { readonly index: number; readonly term: number } | undefined;
 }
 
 export function summarizeFiles(copy: Copy): FilesSummary {
-  const { ids, instance, members, last } = copy.contents;
+  const { ids, instance, members, last, newest, database } = copy.contents;
   const owner = ownerOf(copy);
   return {
     state: stateOf(copy),
@@ -26,6 +28,7 @@ export function summarizeFiles(copy: Copy): FilesSummary {
     instanceId: instance.id,
     voters: members.filter(({ isLearner }) => !isLearner).map(({ name }) => name),
     revision: revisionOf(copy.contents) ?? 0,
+    keys: newest?.count ?? database?.liveKeys ?? 0,
     last: last && { index: last.index, term: last.term },
   };
 }
