@@ -1,3 +1,4 @@
+import type { Restore } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import type { DatabaseOverview, DirectoryState, LogOverview } from '@quorate/recovery';
 import { type MemberInfo, memberIdText } from '@quorate/state-machine';
@@ -24,8 +25,9 @@ export function hasProblem({ database, log }: Overview): boolean {
 }
 
 /** Returns the overview for a person. */
-export function overviewLines({ database, log }: Overview): string[] {
-  return [...partLines('database', database, databaseRows), ...partLines('log', log, logRows)];
+export function overviewLines({ database, log, instance }: Overview): string[] {
+  const logRowsWithId = (content: LogOverview) => logRows(content, instance);
+  return [...partLines('database', database, databaseRows), ...partLines('log', log, logRowsWithId)];
 }
 
 type Row = readonly [name: string, value: string];
@@ -49,10 +51,16 @@ function databaseRows(database: DatabaseOverview): Row[] {
     ['storage version', database.storageVersion || 'before 3.6'],
     ['cluster version', database.clusterVersion || 'unknown'],
     ['revision', compactRevision === undefined ? `${revision}` : `${revision}, compacted at ${compactRevision}`],
+    ...database.descent.map((restore): Row => ['restored', restoreText(restore)]),
     ['applied', entryText(database.appliedIndex, database.appliedTerm)],
     ...members.map((member): Row => ['member', memberText(member)]),
     ...buckets.map(([name, keys]): Row => ['bucket', `${name}: ${keys} ${keys === 1 ? 'key' : 'keys'}`]),
   ];
+}
+
+function restoreText({ clusterId, instance, fromRevision, revision }: Restore): string {
+  const source = [clusterId && ` of cluster ${clusterId}`, instance && ` with instance ${instance}`].join('');
+  return `from revision ${fromRevision}${source}, continued at ${revision}`;
 }
 
 /** Databases before 3.5 do not contain the term. */
@@ -64,13 +72,17 @@ function memberText({ id, name, peerUrls, clientUrls, isLearner }: MemberInfo): 
   return `${memberIdText(id)}, name ${goQuote(name)}${kind}, peers ${peerUrls.join(' ')}${clients}`;
 }
 
-function logRows({ segments, metadata, entries, state, snapshots, error }: LogOverview): Row[] {
+function logRows(
+  { segments, metadata, entries, state, snapshots, error }: LogOverview,
+  instance: string | undefined,
+): Row[] {
   const range =
     entries === undefined ? 'none' : `${entries.first} to ${entries.last}, the last one of term ${entries.lastTerm}`;
   const vote = state.vote === 0n ? 'none' : memberIdText(state.vote);
   return [
     ['member', metadata === undefined ? 'unknown' : memberIdText(metadata.nodeId)],
     ['cluster', metadata === undefined ? 'unknown' : memberIdText(metadata.clusterId)],
+    ...(instance === undefined ? [] : [['instance', instance] as const]),
     ['segments', String(segments)],
     ['entries', range],
     ['term', `${state.term}, vote ${vote}`],
