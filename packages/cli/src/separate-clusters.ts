@@ -1,47 +1,63 @@
-import { instanceStatus, services } from '@quorate/api';
+import { historyOf, instanceStatus, mayBeSameHistory, services } from '@quorate/api';
 import type { Client } from '@quorate/client';
 import { callPolicies } from '@quorate/client';
+import { areTwoHistories, type EndpointFacts, groupByHistory, settledHistory } from '@quorate/doctor';
 import { listed, printable } from '@quorate/text-formats';
 
 const { MemberList } = services.Cluster.methods;
 
-/** Describes the cluster behind an endpoint. A field is undefined if the endpoint does not tell it. */
-export interface ClusterIdentity {
-  /** The endpoint or its member, as the user knows it. */
-  readonly name: string;
-  readonly clusterId?: bigint | undefined;
-  readonly instance?: string | undefined;
-  /** The name and client URLs of the only member. They tell apart clusters of etcd that began with equal flags. */
-  readonly onlyMember?: string | undefined;
-}
-
-/** Asks the only endpoint of a client about its cluster. The calls need no leader, and may fail. */
-export async function readIdentity(name: string, client: Client, timeoutMs: number): Promise<ClusterIdentity> {
+/**
+ * Asks the only endpoint of a client about its cluster. The calls need no leader, and may fail.
+ * @param endpoint the endpoint or its member, as the user knows it
+ */
+export async function readIdentity(endpoint: string, client: Client, timeoutMs: number): Promise<EndpointFacts> {
   const options = { timeoutMs, policy: callPolicies.localRead };
   const [status, list] = await Promise.all([
     client.call(instanceStatus, {}, options).catch(() => undefined),
     client.call(MemberList, { linearizable: false }, options).catch(() => undefined),
   ]);
-  const [first, second] = list?.members ?? [];
-  // A gRPC proxy lists itself, without an id.
-  const isAlone = first !== undefined && second === undefined && first.id !== 0n && first.id === list?.header?.memberId;
+  const header = status?.header?.clusterId ? status.header : list?.header;
+  // A gRPC proxy lists itself, without any id.
+  const clusterId = header?.clusterId ? header.clusterId.toString(16) : undefined;
   return {
-    name,
-    clusterId: status?.header?.clusterId || list?.header?.clusterId || undefined,
-    instance: status?.instance || undefined,
-    onlyMember: isAlone ? `${first.name} ${first.clientUrls}` : undefined,
+    endpoint,
+    history: settledHistory({ ...(status && historyOf(status)), clusterId }),
+    memberId: list?.header?.memberId || header?.memberId,
+    members: list?.members ?? [],
   };
 }
 
+/**
+ * Returns the name and the client URLs of an only member. They tell apart clusters of etcd that began with equal flags.
+ */
+function onlyMemberOf({ members: [first, second], memberId }: EndpointFacts): string | undefined {
+  const isAlone = first !== undefined && second === undefined && first.id !== 0n && first.id === memberId;
+  return isAlone ? `${first.name} ${first.clientUrls}` : undefined;
+}
+
+/** Leaves out the endpoints that may belong to more than one group. */
+function historyGroups(all: readonly EndpointFacts[]): EndpointFacts[][] {
+  const groups = groupByHistory(all);
+  const fits = (one: EndpointFacts, group: readonly EndpointFacts[]) =>
+    group.every(({ history }) => mayBeSameHistory(history, one.history));
+  return groups.map((group) => group.filter((one) => !groups.some((other) => other !== group && fits(one, other))));
+}
+
+const groupsText = (groups: readonly (readonly EndpointFacts[])[]): string =>
+  listed(groups.map((group) => `(${group.map(({ endpoint }) => printable(endpoint)).join(', ')})`));
+
 /** Returns a warning if the endpoints belong to more than one cluster. It names each endpoint that shows this. */
-export function separateClusters(identities: readonly ClusterIdentity[]): string | undefined {
-  const [groups = []] = (['clusterId', 'instance', 'onlyMember'] as const)
-    .map((field) => {
-      const known = identities.filter((identity) => identity[field] !== undefined);
-      return [...Map.groupBy(known, (identity) => identity[field]).values()];
-    })
-    .sort((a, b) => b.length - a.length);
+export function separateClusters(all: readonly EndpointFacts[]): string | undefined {
+  const byOnlyMember = Map.groupBy(all.filter(onlyMemberOf), onlyMemberOf).values().toArray();
+  const [groups = []] = [historyGroups(all), byOnlyMember].sort((a, b) => b.length - a.length);
   if (groups.length < 2) return undefined;
-  const names = groups.map((group) => `(${group.map(({ name }) => printable(name)).join(', ')})`);
-  return `${listed(names)} are ${groups.length} separate clusters, which share no keys. See docs/recovery.md#separate-clusters.`;
+  return `${groupsText(groups)} are ${groups.length} separate clusters, which share no keys. See docs/recovery.md#separate-clusters.`;
+}
+
+/** Returns an error if the endpoints certainly serve more than one history of the same cluster. */
+export function twoHistories(all: readonly EndpointFacts[]): string | undefined {
+  const groups = historyGroups(all);
+  const rivals = groups.filter((one) => groups.some((other) => other !== one && areTwoHistories(one, other)));
+  if (rivals.length === 0) return undefined;
+  return `${groupsText(rivals)} have different histories of one cluster. Run "quorate ctl doctor" with these endpoints, and see docs/recovery.md#two-histories.`;
 }

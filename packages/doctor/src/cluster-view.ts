@@ -1,17 +1,26 @@
-import { compareVersions, parseVersion } from '@quorate/api';
+import { compareVersions, type History, parseVersion } from '@quorate/api';
 import { quorumOf } from '@quorate/base';
-import { endpointAddress, listed, shownName } from '@quorate/text-formats';
+import { listed, shownName } from '@quorate/text-formats';
 import { groupsOf } from './finding.ts';
 import {
   type FailedEndpoint,
   hasAutopilot,
-  instanceOf,
+  historyIn,
   isFailure,
   type ListedMember,
   metricsOf,
   type Responder,
   statusOf,
 } from './observations.ts';
+import {
+  areTwoHistories,
+  combinedHistory,
+  type EndpointFacts,
+  groupByHistory,
+  isOtherCluster,
+  isRestoredFrom,
+  isSameAddress,
+} from './two-histories.ts';
 
 /**
  * What is known about a member:
@@ -27,19 +36,16 @@ export interface ViewedMember extends ListedMember {
   readonly presence: Presence;
 }
 
-export const isSameAddress = (a: string, b: string): boolean => (endpointAddress(a) ?? a) === (endpointAddress(b) ?? b);
-
 /** Relates the responses of the endpoints to the members of one cluster. */
 export class ClusterView {
-  readonly clusterId: bigint | undefined;
-  /** The history that this view is about; undefined if no member shows one. */
-  readonly instance: string | undefined;
+  /** The history that this view is about. */
+  readonly history: History;
   /** One responder for each member, with the newest log first. */
   readonly responders: readonly Responder[];
-  /** These responders belong to other clusters. */
+  /** These responders belong to unrelated clusters. */
   readonly foreign: readonly Responder[];
-  /** These responders have the id of this cluster, but another history. */
-  readonly ofOtherInstances: readonly Responder[];
+  /** These responders have another history of this cluster. */
+  readonly rivals: readonly Responder[];
   readonly leader: Responder | undefined;
   /** Is empty if no member list could be read. */
   readonly members: readonly ViewedMember[];
@@ -49,15 +55,13 @@ export class ClusterView {
   constructor(all: readonly Responder[], failed: readonly FailedEndpoint[]) {
     this.all = all;
     this.failed = failed;
-    const clusterOf = ({ now }: Responder) => statusOf(now)?.clusterId;
-    // An advertised URL such as localhost may lead to another cluster, so only the user's endpoints choose it.
-    const given = all.filter((responder) => responder.isGiven && clusterOf(responder) !== undefined);
-    this.clusterId = groupsOf(given, clusterOf).map(([first]) => clusterOf(first))[0];
-    this.foreign = all.filter((responder) => (clusterOf(responder) ?? this.clusterId) !== this.clusterId);
-    const namesakes = all.filter((responder) => !this.foreign.includes(responder));
-    this.instance = commonInstance(namesakes.filter(({ isGiven }) => isGiven)) ?? commonInstance(namesakes);
-    this.ofOtherInstances = namesakes.filter((one) => isOfOtherInstance(one, this.instance, namesakes));
-    const own = namesakes.filter((responder) => !this.ofOtherInstances.includes(responder));
+    const [side = [], ...others] = sidesOf(all);
+    this.history = combinedHistory(side);
+    const namesakes = side.map(({ responder }) => responder);
+    const own = namesakes.filter((responder) => !isRefused(responder, namesakes));
+    const rivals = others.filter((other) => areTwoHistories(side, other)).flat();
+    this.foreign = others.flat().flatMap((other) => (rivals.includes(other) ? [] : other.responder));
+    this.rivals = all.filter((responder) => !own.includes(responder) && !this.foreign.includes(responder));
     this.responders = groupsOf(own, ({ now }) => now.id)
       .map(([first]) => first)
       .sort(newestFirst);
@@ -183,10 +187,6 @@ export class ClusterView {
     return this.members.find((member) => member.id === id);
   }
 
-  memberAtClientUrl(endpoint: string): ViewedMember | undefined {
-    return this.members.find(({ clientUrls }) => clientUrls.some((url) => isSameAddress(url, endpoint)));
-  }
-
   responderOf(id: bigint): Responder | undefined {
     return this.responders.find(({ now }) => now.id === id);
   }
@@ -215,7 +215,7 @@ export class ClusterView {
       const isAtUrl = ({ endpoint }: { endpoint: string }) => isSameAddress(endpoint, url);
       const other = this.all.find(isAtUrl);
       if (other === undefined) return `${url}: ${this.failed.find(isAtUrl)?.problem ?? 'not tried'}`;
-      if (this.ofOtherInstances.includes(other)) return `${url} leads to another history`;
+      if (this.rivals.includes(other)) return `${url} leads to another history`;
       return `${url} leads to ${this.foreign.includes(other) ? 'another cluster' : this.nameOf(other.now.id)}`;
     });
     return problems.join('; ') || 'it has no client URL';
@@ -243,24 +243,44 @@ export const isIdle = ({ now, before }: Responder): boolean =>
 
 export const idsOf = (responders: readonly Responder[]): bigint[] => responders.map(({ now }) => now.id);
 
-/** Returns the instance that most of the members have. */
-function commonInstance(responders: readonly Responder[]): string | undefined {
-  const members = groupsOf(responders, ({ now }) => `${now.id} ${instanceOf(now)}`);
-  const instances = members.flatMap(([{ now }]) => instanceOf(now) ?? []);
-  return groupsOf(instances, (instance) => instance)[0]?.[0];
+/**
+ * Returns the members of other clusters that call a restored member. A cluster that has another source, or that was
+ * never restored, has only reused their peer's address.
+ */
+export function foreignPeersOf(responder: Responder): { history: History; peerUrl: string; isEtcd: boolean }[] {
+  const own = historyIn(responder.now, responder.clusterId);
+  const last = own.descent?.at(-1);
+  return (metricsOf(responder.now)?.foreignPeers ?? [])
+    .map(({ clusterId, ...peer }) => ({ ...peer, history: { clusterId } }))
+    .filter(({ history }) => isRestoredFrom(own, history) || (last !== undefined && !isOtherCluster(last, history)));
 }
 
-/** A member without an instance belongs to the history of the others, unless one of them refuses it. */
-function isOfOtherInstance(
-  { now, members }: Responder,
-  instance: string | undefined,
-  all: readonly Responder[],
-): boolean {
-  if (instanceOf(now) !== undefined) return instanceOf(now) !== instance;
-  const urls = (isFailure(members) ? [] : members).find(({ id }) => id === now.id)?.peerUrls ?? [];
-  return all
-    .flatMap((one) => (instanceOf(one.now) === instance ? (metricsOf(one.now)?.otherInstances ?? []) : []))
-    .some(({ peerUrl }) => urls.includes(peerUrl));
+export function factsOf(responder: Responder): EndpointFacts {
+  const { endpoint, now, members } = responder;
+  return {
+    endpoint,
+    history: historyIn(now, responder.clusterId),
+    memberId: now.id,
+    members: isFailure(members) ? [] : members,
+    connected: metricsOf(now)?.connected,
+    callers: foreignPeersOf(responder).map(({ history }) => history),
+  };
+}
+
+/** Groups the responders by their history. The first group has the most members at the user's endpoints. */
+function sidesOf(all: readonly Responder[]) {
+  const sides = groupByHistory(all.map((responder) => ({ ...factsOf(responder), responder })));
+  // An advertised URL such as localhost may lead to another cluster, so only the user's endpoints choose the side.
+  const weightOf = (side: (typeof sides)[number]) =>
+    new Set(side.flatMap(({ responder, memberId }) => (responder.isGiven ? memberId : []))).size;
+  return sides.sort((a, b) => weightOf(b) - weightOf(a));
+}
+
+/** The records of a member without an instance id fit each history, but a peer with an id may know better. */
+function isRefused(responder: Responder, all: readonly Responder[]): boolean {
+  const { history, members, memberId } = factsOf(responder);
+  const urls = history.instance === undefined ? (members.find(({ id }) => id === memberId)?.peerUrls ?? []) : [];
+  return all.some(({ now }) => metricsOf(now)?.otherInstances.some(({ peerUrl }) => urls.includes(peerUrl)));
 }
 
 /**

@@ -85,7 +85,7 @@ test('another cluster is critical at an endpoint of the user, but not at an adve
 test('a member that is down is critical if another cluster has a member with its name and peer URL', () => {
   const members = three.slice(2).map((member) => ({ ...member, id: 9n }));
   const restored = responder(9n, { clusterId: 0xdn, endpoint: 'http://c3:1', isGiven: false, members });
-  assert.equal(codesOf([restored, ...all({ connected: [1n, 2n] }, [1n, 2n])])[0], 'critical cluster-id-mismatch 9');
+  assert.equal(codesOf([restored, ...all({ connected: [1n, 2n] }, [1n, 2n])])[0], 'critical history-mismatch 3');
 });
 
 test('members that disagree are reported, except during an election', () => {

@@ -12,6 +12,7 @@ import { checkDisks } from './checks/disk.ts';
 import { checkDivergentEntries } from './checks/divergent-entries.ts';
 import { checkEventLoops } from './checks/event-loop.ts';
 import { checkFreeSpace } from './checks/free-space.ts';
+import { checkGaps } from './checks/gaps.ts';
 import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkMemory } from './checks/memory.ts';
@@ -56,6 +57,7 @@ const memberChecks: readonly Check[] = [
   checkAddresses,
   checkLag,
   checkData,
+  checkGaps,
   checkAuthRevisions,
   checkAuthOff,
   checkCredentials,

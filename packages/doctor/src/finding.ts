@@ -34,6 +34,7 @@ export const findingCodes = [
   'no-failure-tolerated',
   'leader-mismatch',
   'member-list-mismatch',
+  'gap-not-compacted',
   'client-port-open',
   'peer-port-open',
   'setting-differs',
@@ -93,6 +94,7 @@ export interface Skipped {
     | 'connections'
     | 'lag'
     | 'hashes'
+    | 'gaps'
     | 'alarms'
     | 'space'
     | 'prefixes'

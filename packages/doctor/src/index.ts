@@ -1,5 +1,5 @@
 export { comparableGroups, hashesDiffer } from './checks/data.ts';
-export { ClusterView, isSameAddress, isWorking, type ViewedMember } from './cluster-view.ts';
+export { ClusterView, isWorking, type ViewedMember } from './cluster-view.ts';
 export { type CommandWriter, slowTimeout } from './command-writer.ts';
 export { type Diagnosis, diagnose } from './diagnose.ts';
 export { type Finding, type Step, shownItemsMax } from './finding.ts';
@@ -8,3 +8,11 @@ export { etcdText, programsSentence, programText, quorateText, reportedProgramTe
 export { connectedIds, notWorkingIds, readingOf, reportsUnhealthy, type StatusFields } from './reading.ts';
 export { reportLines } from './report.ts';
 export { criticalQuotaShare, isFragmented, lagMin, quotaShareMin } from './thresholds.ts';
+export {
+  areTwoHistories,
+  combinedHistory,
+  type EndpointFacts,
+  groupByHistory,
+  isSameAddress,
+  settledHistory,
+} from './two-histories.ts';

@@ -1,5 +1,6 @@
-import type { authpb, etcdserverpb, MemberCertificate } from '@quorate/api';
+import type { authpb, Descent, etcdserverpb, History, MemberCertificate } from '@quorate/api';
 import type { Buckets, SlowMember } from '@quorate/base';
+import { settledHistory } from './two-histories.ts';
 
 export type ListedMember = Pick<etcdserverpb.Member, 'id' | 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'>;
 
@@ -39,6 +40,9 @@ export interface Reading {
 /** The facts that only Status has. */
 export interface StatusDetails {
   readonly clusterId: bigint;
+  /** Neither etcd nor the JSON gateway tells the instance id and the descent. */
+  readonly instance?: string | undefined;
+  readonly descent?: Descent | undefined;
   readonly leader: bigint;
   readonly term: number;
   readonly alarms: readonly Alarm[];
@@ -79,6 +83,8 @@ export interface MetricsDetails {
   readonly instance?: string | undefined;
   /** The peers that the member refuses for their history. Their instance may be empty. */
   readonly otherInstances: readonly { readonly peerUrl: string; readonly instance: string }[];
+  /** The members of other clusters that send Raft requests to this member. */
+  readonly foreignPeers?: readonly { readonly clusterId: string; readonly peerUrl: string; readonly isEtcd: boolean }[];
   readonly connected: readonly bigint[];
   /** The peers that have lost their logs, and wait until all other members run. */
   readonly lostLogs?: readonly bigint[];
@@ -142,7 +148,11 @@ export const statusOf = ({ status }: Reading): StatusDetails | undefined => (isF
 export const metricsOf = ({ metrics }: Reading): MetricsDetails | undefined =>
   isFailure(metrics) ? undefined : metrics;
 
-export const instanceOf = (reading: Reading): string | undefined => metricsOf(reading)?.instance;
+/** @param listedId takes the place of the cluster id of a status that the member has rejected */
+export function historyIn(reading: Reading, listedId?: bigint): History {
+  const { clusterId = listedId, instance = metricsOf(reading)?.instance, descent } = statusOf(reading) ?? {};
+  return settledHistory({ clusterId: clusterId ? clusterId.toString(16) : undefined, instance, descent });
+}
 
 export const hasAutopilot = ({ now }: Responder): boolean => metricsOf(now)?.autopilot !== undefined;
 
@@ -155,6 +165,8 @@ export interface Responder {
   /** The reading from the start of the examination; undefined if the member has responded only once. */
   readonly before?: Reading | undefined;
   readonly members: readonly ListedMember[] | Failure;
+  /** The cluster id that came with the member list, which needs fewer permissions than the status. */
+  readonly clusterId?: bigint | undefined;
   /** The result of a linearizable read. A learner and a member without a leader get none. */
   readonly read?: 'served' | Failure | undefined;
 }
@@ -307,11 +319,15 @@ export interface Directory {
   readonly id: bigint;
   readonly clusterId: bigint;
   readonly instance?: string | undefined;
+  readonly descent?: Descent | undefined;
   readonly last: LogPosition;
   readonly committedIndex: number;
   /** Is undefined if the database was not read, because its member runs or the path names only a log. */
   readonly members: readonly ListedMember[] | undefined;
 }
+
+export const historyOfDirectory = ({ clusterId, instance, descent }: Directory): History =>
+  settledHistory({ clusterId: clusterId.toString(16), instance, descent });
 
 export interface UnusableDirectory extends Failure {
   readonly path: string;

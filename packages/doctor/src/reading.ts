@@ -1,6 +1,7 @@
 import {
   divergentEntriesMetric,
   type etcdserverpb,
+  type InstanceStatus,
   type MemberCertificate,
   reportsFullDisk,
   reportsMemberProblem,
@@ -44,6 +45,7 @@ const names = {
   autopilotCompacts: 'quorate_autopilot_compacts',
   instance: 'quorate_cluster_instance',
   otherInstance: 'quorate_cluster_other_instance',
+  foreignPeer: 'quorate_network_foreign_peer',
   advertisedUrl: 'quorate_network_advertised_peer_url',
   isReachable: 'quorate_network_peer_reachable',
   hasLostLog: 'quorate_network_peer_lost_log',
@@ -68,7 +70,8 @@ const names = {
 } as const;
 
 /** The fields of the response to Status that the doctor uses. */
-export type StatusFields = Omit<etcdserverpb.StatusResponse, 'header' | 'storageVersion'> & {
+export type StatusFields = Omit<InstanceStatus, 'header' | 'storageVersion' | 'instance'> & {
+  readonly instance?: string;
   readonly header?: Omit<etcdserverpb.ResponseHeader, 'raftTerm'> | undefined;
 };
 
@@ -97,6 +100,8 @@ export function readingOf(
     quotaBytes: status.dbSizeQuota || (isFailure(own) ? 0 : own.quotaBytes),
     status: {
       clusterId: header?.clusterId ?? 0n,
+      ...(status.instance && { instance: status.instance }),
+      ...(status.descent && { descent: status.descent }),
       leader,
       term: status.raftTerm,
       alarms: status.errors.flatMap(alarmIn),
@@ -229,7 +234,10 @@ function certificatesOf(samplesOf: (name: keyof typeof names) => readonly Sample
 
 function peerDetails(
   samplesOf: (name: keyof typeof names) => readonly Sample[],
-): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips' | 'lostLogs' | 'notWorking'> {
+): Pick<
+  MetricsDetails,
+  'instance' | 'otherInstances' | 'foreignPeers' | 'probes' | 'roundTrips' | 'lostLogs' | 'notWorking'
+> {
   // A gauge stays with the value 0 when its labels no longer apply.
   const labelsOf = (name: keyof typeof names) =>
     samplesOf(name).flatMap(({ labels, value }) => (value === 1 ? [labels] : []));
@@ -241,6 +249,11 @@ function peerDetails(
   const failing = [...byPeer('isReachable')].flatMap(([id, value]) => (value === 0 ? id : []));
   const peersWith = (name: keyof typeof names) => [...byPeer(name)].flatMap(([id, value]) => (value === 1 ? id : []));
   const [lostLogs, notWorking] = [peersWith('hasLostLog'), peersWith('notWorking')];
+  const foreignPeers = labelsOf('foreignPeer').map(({ cluster_id = '', foreign_url = '', program }) => ({
+    clusterId: cluster_id,
+    peerUrl: foreign_url,
+    isEtcd: program === 'etcd',
+  }));
   const seconds = byPeer('roundTripSeconds');
   return {
     instance: labelsOf('instance')[0]?.instance || undefined,
@@ -248,6 +261,7 @@ function peerDetails(
       peerUrl: peer_url,
       instance,
     })),
+    ...(foreignPeers.length > 0 && { foreignPeers }),
     ...(lostLogs.length > 0 && { lostLogs }),
     ...(notWorking.length > 0 && { notWorking }),
     probes: advertisedUrls.length === 0 ? undefined : { advertisedUrls, failing },

@@ -13,10 +13,10 @@ import {
   statusOf,
 } from '../observations.ts';
 import { type Context, failuresOf, skippedFor } from './context.ts';
-import { decideFirstText, hasOtherHistory } from './histories.ts';
+import { decideFirst, hasOtherHistory } from './history-holders.ts';
 import { comparisonOf, differingKeysStep, keyEvidence, keyResults } from './keys.ts';
 import { isLagging } from './lag.ts';
-import { followSteps, recoverCommand, replaceStep } from './replacement.ts';
+import { followSteps, gapDetails, recoverCommand, replaceStep } from './replacement.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
@@ -163,7 +163,7 @@ export function decisionSteps(context: Context, ids: readonly bigint[]): Step[] 
     step('Stop the writes of your clients, and save the data of each side:', ...snapshotCommands(context, ids)),
     ...(isIncomplete ? [step('Bring back the missing voters, and run the doctor again. They may decide.')] : []),
     ...(view.isDown ? [] : [step('List the keys that differ:', ...diffs)]),
-    ...(hasOtherHistory(context) ? [step(decideFirstText)] : restoreSteps(context)),
+    ...(hasOtherHistory(context) ? [decideFirst] : restoreSteps(context)),
   ];
 }
 
@@ -173,7 +173,7 @@ function restoreSteps(context: Context): Step[] {
     'Decide which side is right, and stop all members. Bring the saved file of that side to the machine of its member, run this command there, and start the member as usual:',
     recoverCommand('--keep=FILE'),
   );
-  const details = [lossText, ...(mayDifferByRelease(context) ? releaseTexts : [])];
+  const details = [lossText, ...gapDetails(context), ...(mayDifferByRelease(context) ? releaseTexts : [])];
   return [{ ...restore, details }, ...followSteps(context, context.view.members)];
 }
 
@@ -194,7 +194,7 @@ function snapshotCommands({ view, command }: Context, ids: readonly bigint[]): s
 function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
   const { view, command } = context;
   if (ids.length === 0) return [];
-  if (hasOtherHistory(context)) return [step(decideFirstText)];
+  if (hasOtherHistory(context)) return [decideFirst];
   const isPiloted = (id: bigint) => view.responders.some((one) => one.now.id === id && hasAutopilot(one));
   const manual = ids.filter((id) => !isPiloted(id));
   const snapshots = snapshotCommands(context, manual);

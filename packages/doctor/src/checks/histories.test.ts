@@ -1,6 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { all, codes, directory, examine, piloted, responder, textOf } from '../testing/examples.ts';
+import type { Descent } from '@quorate/api';
+import type { Responder } from '../observations.ts';
+import {
+  all,
+  type Changes,
+  codes,
+  directory,
+  examine,
+  listed,
+  piloted,
+  responder,
+  textOf,
+  three,
+} from '../testing/examples.ts';
 
 const [a, b] = ['a'.repeat(16), 'b'.repeat(16)];
 const own = { ...piloted, instance: a, connected: [1n, 2n] };
@@ -60,4 +73,76 @@ test('a directory without an instance is compared, and an old copy beside a work
   const directories = [directory(1n, 2, 20, { instance: b }), directory(2n, 3, 20)];
   assert.equal(examine([], { directories }).findings[0]?.recoverFrom, 2n);
   assert.deepEqual(codes(examine(all({ instance: a }), { directories })), []);
+});
+
+const fromFile = { fromRevision: 57, revision: 1e9 };
+const fromBackup = { ...fromFile, clusterId: 'c' };
+const former = (isGiven: boolean) => all({ connected: [1n, 2n], isGiven }, [1n, 2n]);
+const foreignPeers = [1, 2].map((i) => ({ clusterId: 'c', peerUrl: `http://p${i}:1`, isEtcd: true }));
+
+/** Returns the only member of a new cluster, at the addresses of m3. */
+function restored(descent: Descent, changes: Changes = {}) {
+  const cluster = { clusterId: 0xdn, instance: b, descent, leader: 9n, members: [listed(3n, { id: 9n })] };
+  return responder(9n, { ...cluster, isQuorate: true, connected: [9n], endpoint: 'http://c3:1', ...changes });
+}
+
+for (const [source, restore, sentence] of [
+  ['a backup', fromBackup, /at m3 was restored from revision 57 of the history at (m1|http:\/\/p1:1) and/],
+  ['a snapshot file', fromFile, /at m3 was restored from revision 57\./],
+] as const) {
+  const views = {
+    'the former majority': [...former(true), restored([restore], { isGiven: false })],
+    'the restored member': [restored([restore], { foreignPeers })],
+    'both sides': [restored([restore], { foreignPeers }), ...former(false).with(0, former(true)[0] as Responder)],
+  };
+  for (const [side, responders] of Object.entries(views))
+    test(`the doctor at ${side} reports the restore of ${source}, and discards nothing`, () => {
+      const diagnosis = examine(responders);
+      const text = textOf(diagnosis);
+      assert.equal(diagnosis.findings[0]?.code, 'history-mismatch');
+      assert.match(text, sentence);
+      assert.match(text, /Unless you keep cluster c, stop and disable it by hand at (m1 and m2|\S+p1:1 and \S+p2:1)\./);
+      assert.match(text, /--mark-compacted/);
+      assert.equal(text.includes('only reuses the address'), restore === fromFile);
+      assert.doesNotMatch(text, discards);
+    });
+}
+
+test('a member of another cluster that calls a member matters only after a restore that may be from that cluster', () => {
+  for (const descent of [[], [{ ...fromFile, clusterId: 'e' }]])
+    assert.deepEqual(codes(examine([restored(descent, { foreignPeers })])), ['note no-failure-tolerated']);
+});
+
+test('the cluster id of the member list separates the histories if etcd denies the status', () => {
+  const status = { problem: 'permission denied' };
+  const denied = all({ connected: [1n, 2n], status }, [1n, 2n]).map((one) => ({ ...one, clusterId: 0xcn }));
+  assert.equal(codes(examine([...denied, restored([fromFile], { isGiven: false })]))[0], 'critical history-mismatch 3');
+});
+
+test('a restore that both histories share is not named', () => {
+  const descent = [fromFile];
+  const text = textOf(examine([...all({ ...own, descent }, [1n, 2n]), responder(3n, { instance: b, descent })]));
+  assert.match(text, /history-mismatch/);
+  assert.doesNotMatch(text, /was restored/);
+});
+
+test('a member that has not yet received the database of a restored cluster has no other history', () => {
+  const members = all({ isQuorate: true, instance: a, descent: [fromFile] }, [1n, 2n]);
+  assert.deepEqual(codes(examine([...members, responder(3n, { isQuorate: true, descent: [] })])), []);
+});
+
+test('the directory of a restored member has another history than the directories of its source', () => {
+  const directories = [directory(1n, 2, 20), directory(9n, 1, 1, { clusterId: 0xdn, descent: [fromBackup] })];
+  const diagnosis = examine([], { directories });
+  assert.match(textOf(diagnosis), /The history at d9 was restored from revision 57 of the history at d1/);
+  assert.doesNotMatch(textOf(diagnosis), discards);
+});
+
+test('no other finding removes a member while histories differ', () => {
+  const members = [...three, listed(4n, { name: '', clientUrls: [] })];
+  const hidden = responder(2n, { members, connected: [1n, 2n], isRaftLearner: true });
+  const responders = [responder(1n, { members, connected: [1n, 2n] }), hidden, restored([fromFile])];
+  const diagnosis = examine(responders, { isMoveRequested: true });
+  for (const code of ['member-not-started', 'learner-listed-as-voter']) assert.match(textOf(diagnosis), RegExp(code));
+  assert.doesNotMatch(textOf(diagnosis), discards);
 });

@@ -1,10 +1,11 @@
 import { shellWord } from '@quorate/text-formats';
-import { isSameAddress, type ViewedMember } from '../cluster-view.ts';
+import type { ViewedMember } from '../cluster-view.ts';
 import { type Finding, type Step, step } from '../finding.ts';
 import { type ListedMember, metricsOf } from '../observations.ts';
+import { isSameAddress } from '../two-histories.ts';
 import type { Context } from './context.ts';
 import { disputedMembers } from './data.ts';
-import { decideFirstText, hasOtherHistory, membersOfOtherHistories } from './histories.ts';
+import { decideFirst, hasOtherHistory, membersOfOtherHistories } from './history-holders.ts';
 import { isLagging } from './lag.ts';
 import { removeWords, replaceStep } from './replacement.ts';
 import { smallerLimits } from './settings.ts';
@@ -19,7 +20,7 @@ function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] 
   if (view.isDown || view.areWritesStuck) return [];
   const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
   if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
-  if (hasOtherHistory(context)) return [step(decideFirstText)];
+  if (hasOtherHistory(context)) return [decideFirst];
   const lost = replaceStep(context, 'Only if its data is lost, replace it.', id);
   const blocks = isLearner ? ', because it keeps other members from joining' : '';
   const remove = command(view.endpointsWithout(id), removeWords(id));
@@ -44,7 +45,7 @@ function firstStart(context: Context, { id, isLearner }: ViewedMember): Step[] {
     ...(view.hasAutopilot && isLearner
       ? [step('Or, if it should stay a learner, start it without --autopilot:', manual)]
       : []),
-    step('Or remove it:', command(view.endpointsWithout(id), removeWords(id))),
+    hasOtherHistory(context) ? decideFirst : step('Or remove it:', command(view.endpointsWithout(id), removeWords(id))),
   ];
 }
 

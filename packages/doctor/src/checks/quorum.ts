@@ -1,9 +1,11 @@
 import { isLoopbackUrl, listed } from '@quorate/text-formats';
-import { type ClusterView, idsOf, isSameAddress, servesReads } from '../cluster-view.ts';
+import { type ClusterView, factsOf, idsOf, servesReads } from '../cluster-view.ts';
 import { counted, type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
+import { isSameAddress } from '../two-histories.ts';
 import type { Context } from './context.ts';
 import { hasFullDisk } from './free-space.ts';
+import { decideFirst, hasOtherHistory } from './history-holders.ts';
 import { absence, joinFlag, learner } from './members.ts';
 import { recovery, startText } from './recovery.ts';
 
@@ -147,7 +149,8 @@ function removalSteps({ voters, majority, hasAutopilot }: ClusterView): Step[] {
   return [step(hasAutopilot ? manual + automatic : manual)];
 }
 
-function voterCount({ view }: Context): Finding[] {
+function voterCount(context: Context): Finding[] {
+  const { view } = context;
   const { voters, working, majority } = view;
   const findings: Finding[] = [];
   const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
@@ -177,7 +180,7 @@ function voterCount({ view }: Context): Finding[] {
             ? `Bring back ${view.namesOf(missing)} before you restart any other member.`
             : `Three voters tolerate a failure. ${add}`,
         ),
-        ...removalSteps(view),
+        ...(hasOtherHistory(context) ? [decideFirst] : removalSteps(view)),
       ],
     });
   }
@@ -210,28 +213,15 @@ function failedEndpoints({ view }: Context): Finding[] {
     }));
 }
 
-/**
- * Tells whether a member of another cluster has the name and the peer URL of a member that is down, as after a restore.
- */
-function replacesMember(view: ClusterView, { now, members }: Responder): boolean {
-  const self = isFailure(members) ? undefined : members.find(({ id }) => id === now.id);
-  return view.members.some(
-    ({ presence, name, peerUrls }) =>
-      presence === 'down' && name === self?.name && peerUrls.some((url) => self.peerUrls.includes(url)),
-  );
-}
-
 function clusterIds({ view }: Context): Finding[] {
-  const foreign = view.foreign.filter((one) => one.isGiven || replacesMember(view, one));
+  const foreign = view.foreign.filter(({ isGiven }) => isGiven);
   if (foreign.length === 0) return [];
-  const clusters = foreign.map(
-    ({ endpoint, now }) => `${endpoint} belongs to ${statusOf(now)?.clusterId.toString(16)}`,
-  );
+  const clusters = foreign.map((one) => `${one.endpoint} belongs to ${factsOf(one).history.clusterId}`);
   return [
     {
       code: 'cluster-id-mismatch',
       severity: 'critical',
-      summary: `The endpoints belong to different clusters. This report is about ${view.clusterId?.toString(16)}, but ${listed(clusters)}.`,
+      summary: `The endpoints belong to different clusters. This report is about ${view.history.clusterId}, but ${listed(clusters)}.`,
       members: idsOf(foreign),
       steps: [
         step(

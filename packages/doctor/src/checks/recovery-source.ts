@@ -1,4 +1,12 @@
-import { type Directory, isFailure, type ListedMember, metricsOf, type Responder } from '../observations.ts';
+import {
+  type Directory,
+  historyOfDirectory,
+  isFailure,
+  type ListedMember,
+  metricsOf,
+  type Responder,
+} from '../observations.ts';
+import { isOtherCluster } from '../two-histories.ts';
 import { type Context, shownPath } from './context.ts';
 import { disputedMembers, hasSlowDisk } from './data.ts';
 
@@ -75,12 +83,13 @@ function byLog({ directory: a }: Candidate, { directory: b }: Candidate): number
 }
 
 function usableDirectories({ view, observations }: Context): { directories: Directory[]; remarks: string[] } {
-  const clusterIds = new Set(observations.directories.flatMap((one) => (isFailure(one) ? [] : one.clusterId)));
-  const clusterId = view.clusterId ?? (clusterIds.size === 1 ? [...clusterIds][0] : undefined);
+  const readable = observations.directories.filter((one): one is Directory => !isFailure(one));
+  // Without a member that tells its cluster, all directories must agree.
+  const clusters = view.history.clusterId === undefined ? readable.map(historyOfDirectory) : [view.history];
   const [directories, remarks]: [Directory[], string[]] = [[], []];
   for (const one of observations.directories) {
     if (isFailure(one)) remarks.push(`${shownPath(one)} is left out, because ${one.problem}.`);
-    else if (one.clusterId === clusterId) directories.push(one);
+    else if (!clusters.some((cluster) => isOtherCluster(cluster, historyOfDirectory(one)))) directories.push(one);
     else
       remarks.push(
         `${shownPath(one)} is left out, because the clusters differ: it belongs to ${one.clusterId.toString(16)}.`,

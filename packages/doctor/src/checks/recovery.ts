@@ -2,7 +2,7 @@ import { listed, shownName } from '@quorate/text-formats';
 import { type Finding, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
-import { decideFirstText, hasOtherHistory } from './histories.ts';
+import { decideFirst, hasOtherHistory } from './history-holders.ts';
 import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
 import { followSteps, keepDirectoryFlag, recoverStep } from './replacement.ts';
 
@@ -17,7 +17,7 @@ const condition = 'Only if a majority is lost for good';
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
 export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom'> {
   // The positions in the logs of different histories say nothing about which is newer.
-  if (hasOtherHistory(context)) return { steps: [step(decideFirstText)] };
+  if (hasOtherHistory(context)) return { steps: [decideFirst] };
   const situation = { ...context, ...compareMembers(context) };
   const source = situation.candidates.find(({ obstacle }) => obstacle === undefined);
   if (source === undefined) return { steps: stepsWithoutSource(situation) };
@@ -29,7 +29,7 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
     ...intactMajority(situation),
     { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
     ...comparison(situation, source),
-    recoverStep(`Stop ${name}`, ...flags),
+    recoverStep(situation, `Stop ${name}`, ...flags),
     ...rejoin(situation, source),
   ];
   return { steps, recoverFrom: source.id };
@@ -78,7 +78,11 @@ function stepsWithoutSource(situation: Situation): Step[] {
   const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
   const learner = candidates.find(({ responder }) => responder?.now.isLearner === true);
   const last = ({ id }: Candidate) =>
-    recoverStep(`Only if the data of all voters is lost, stop the learner ${nameOf(situation, id)}`, keepDirectoryFlag);
+    recoverStep(
+      situation,
+      `Only if the data of all voters is lost, stop the learner ${nameOf(situation, id)}`,
+      keepDirectoryFlag,
+    );
   return [
     { ...step(verdict), details: [...reasons, ...remarks, lastResortText] },
     ...comparison(situation, undefined),

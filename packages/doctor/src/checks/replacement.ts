@@ -4,6 +4,7 @@ import { programOf } from '../cluster-view.ts';
 import { type Step, step } from '../finding.ts';
 import { isFailure, type ListedMember } from '../observations.ts';
 import type { Context } from './context.ts';
+import { decideFirst, hasOtherHistory, historiesOf } from './history-holders.ts';
 import { mayHaveUsers } from './releases.ts';
 
 /** No call tells the flags of a member. The shell rejects the placeholder, so nobody recovers the wrong directory. */
@@ -17,10 +18,16 @@ const keepFlag = (source: ListedMember | undefined): string => `--keep=${shellWo
 const backupText =
   'Does the cluster have a continuous backup? It may have acknowledged writes that every remaining member lacks. The command compares the member with that backup, and keeps the newer writes. If there is no backup, use --without-backup instead of --backup.';
 
+const gapText =
+  'A restore skips revisions, and etcd cannot see that gap, so its watchers would not learn that writes were lost. Before a member runs etcd on the new data, run "compaction" with the revision that "endpoint status" shows for the first member. If you use "snapshot restore" or "backup restore" instead, give it --mark-compacted.';
+
+/** Returns what the operator must know before a restore, if a member may run etcd afterwards. */
+export const gapDetails = (context: Context): string[] => (runsEtcd(context) ? [gapText] : []);
+
 /** No call tells whether a backup exists, so the command runs only after the operator has answered that. */
-export const recoverStep = (opening: string, ...flags: readonly string[]): Step => ({
+export const recoverStep = (context: Context, opening: string, ...flags: readonly string[]): Step => ({
   ...step(`${opening}, ${recoverText}`, recoverCommand(...flags, '--backup=<location of the backup>')),
-  details: [backupText],
+  details: [backupText, ...gapDetails(context)],
 });
 
 /**
@@ -29,6 +36,7 @@ export const recoverStep = (opening: string, ...flags: readonly string[]): Step 
  */
 export function replaceStep(context: Context, opening: string, id: bigint, differing: readonly bigint[] = []): Step {
   const { view, command } = context;
+  if (hasOtherHistory(context)) return decideFirst;
   if (!runsEtcd(context, id)) {
     const source = [...view.working, ...view.running].find((one) => one.id !== id && !differing.includes(one.id));
     const flags = [keepFlag(source), ...(differing.length > 0 ? ['--replace'] : [])];
@@ -56,8 +64,11 @@ export function followSteps(
   source?: { readonly member: ListedMember | undefined; readonly endpoints: readonly string[] },
 ): Step[] {
   const etcd = followers.filter(({ id }) => runsEtcd(context, id));
-  const hasEtcd = followers.length === 0 ? runsEtcd(context) : etcd.length > 0;
-  const hasQuorate = !hasEtcd || etcd.length < followers.length;
+  // The members of each history may be the ones that follow.
+  const holders = hasOtherHistory(context) ? historiesOf(context).flat() : [];
+  const hasEtcd =
+    (followers.length === 0 ? runsEtcd(context) : etcd.length > 0) || holders.some(({ isEtcd }) => isEtcd);
+  const hasQuorate = !hasEtcd || etcd.length < followers.length || holders.some(({ isEtcd }) => isEtcd === false);
   // A learner that stays one takes the room that each voter needs to join.
   const opening = (program: string) =>
     `Let the other members${hasEtcd && hasQuorate ? ` that run ${program}` : ''} join one at a time, the voters first.`;
@@ -78,9 +89,17 @@ export function followSteps(
  * Only Quorate can start on a directory with which `quorate recover` joins a cluster, so etcd needs `member add`. That
  * command works for both programs, so it also serves a member whose program is unknown and may be etcd.
  */
-function runsEtcd({ view, observations }: Context, id?: bigint): boolean {
+function runsEtcd(context: Context, id?: bigint): boolean {
+  const { view, observations } = context;
   const [program] = view.responders.filter(({ now }) => now.id === id).map(programOf);
   if (program !== undefined) return program === 'etcd';
+  if (
+    id === undefined &&
+    historiesOf(context)
+      .flat()
+      .some(({ isEtcd }) => isEtcd)
+  )
+    return true;
   if (view.responders.length > 0) return view.etcdResponders.length > 0;
   return observations.directories.every((one) => isFailure(one) || one.instance === undefined);
 }

@@ -43,8 +43,8 @@ function reportObject({ status, view, findings, confirmed, skipped, prefixes }: 
   });
   return {
     status,
-    clusterId: hex(view.clusterId),
-    instance: view.instance,
+    clusterId: view.history.clusterId,
+    instance: view.history.instance,
     findings: findings.map(({ code, severity, summary, members: ids, recoverFrom, steps }) => ({
       code,
       severity,

@@ -1,10 +1,11 @@
 import { etcdserverpb, instanceStatus, services } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import type { Client } from '@quorate/client';
+import type { EndpointFacts } from '@quorate/doctor';
 import { endpointAddress, formatDuration, printable } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
-import { readIdentity, separateClusters } from '../../separate-clusters.ts';
+import { readIdentity, separateClusters, twoHistories } from '../../separate-clusters.ts';
 import { describeFailure } from '../call-failure.ts';
 import {
   type Answer,
@@ -60,25 +61,28 @@ export async function health(invocation: Invocation): Promise<void> {
     await Promise.all(endpoints.map(async (endpoint) => void list.push(await checkHealth(session, endpoint))));
     session.print(healthRendering(list, (line) => invocation.program.stderr.write(line)));
     const failed = list.flatMap(({ endpoint, isHealthy }) => (isHealthy ? [] : endpoint));
-    const warning = await compareClusters(session, endpoints, failed);
+    const identities = await readIdentities(session, endpoints, failed);
+    const conflict = twoHistories(identities);
+    if (conflict !== undefined) throw new ExitError(exitCodes.failure, `unhealthy cluster: ${conflict}`);
+    const warning = separateClusters(identities);
     if (warning !== undefined) invocation.program.stderr.write(`Warning: ${warning}\n`);
     if (list.some(({ error }) => error !== '')) throw new ExitError(exitCodes.failure, 'unhealthy cluster');
   });
 }
 
 /** Includes the endpoints of the flags, because `--cluster` lists only the members of one of their clusters. */
-async function compareClusters(
+async function readIdentities(
   session: Session,
   asked: readonly string[],
   failed: readonly string[],
-): Promise<string | undefined> {
+): Promise<EndpointFacts[]> {
   const endpoints = new Map([...asked, ...session.endpoints].map((endpoint) => [endpointAddress(endpoint), endpoint]));
   for (const endpoint of failed) endpoints.delete(endpointAddress(endpoint));
-  if (endpoints.size < 2) return undefined;
+  if (endpoints.size < 2) return [];
   const identities = [...endpoints.values()].map((endpoint) =>
     readIdentity(endpoint, session.connect([endpoint]), session.probeTimeoutMs),
   );
-  return separateClusters(await Promise.all(identities));
+  return Promise.all(identities);
 }
 
 async function checkHealth(session: Session, endpoint: string): Promise<EndpointHealth> {
@@ -162,7 +166,8 @@ export async function status(invocation: Invocation): Promise<void> {
     const { stdout } = session.program;
     if (stdout.isTTY === true && !session.flags.isSet('write-out')) {
       const asked = answers.map(({ endpoint }) => endpoint);
-      const warning = await compareClusters(session, asked, failed);
+      const identities = await readIdentities(session, asked, failed);
+      const warning = twoHistories(identities) ?? separateClusters(identities);
       const lines =
         warning === undefined ? verdict(answers, failed, await readMembership(session, answers)) : [warning];
       stdout.write(`\n${[...(answers.length > 0 ? [programsLine(answers)] : []), ...lines].join('\n')}\n`);

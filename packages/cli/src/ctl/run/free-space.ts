@@ -73,7 +73,7 @@ class SpaceRelease {
   /** Returns the voters that respond. @throws ExitError if the command must not begin */
   private voters(): Responder[] {
     const { view } = this;
-    const [stranger] = [...view.foreign.filter(({ isGiven }) => isGiven), ...view.ofOtherInstances];
+    const [stranger] = [...view.foreign.filter(({ isGiven }) => isGiven), ...view.rivals];
     if (stranger !== undefined)
       throw failure(`${stranger.endpoint} belongs to another cluster than the other endpoints; run "doctor"`);
     const voters = view.responders.filter(({ now }) => !now.isLearner);

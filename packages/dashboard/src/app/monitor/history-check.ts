@@ -1,17 +1,15 @@
-import { isFailure, metricsOf, type Reading, statusOf } from '@quorate/doctor';
+import { type History, mayBeSameHistory } from '@quorate/api';
+import { combinedHistory, historyIn, isFailure, type Reading } from '@quorate/doctor';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { type Caller, type EndpointState, readEndpoint, readLinearizably } from './read-endpoint.ts';
 
 /** Describes how far a history of the cluster has come. */
 interface Mark {
-  readonly clusterId: bigint | undefined;
-  /** Only Quorate has an instance id. A restored etcd keeps its cluster id, but its log begins anew. */
-  readonly instance: string | undefined;
+  readonly history: History;
+  /** A restored etcd keeps its cluster id and has no instance id, but its log begins anew. */
   readonly appliedIndex: number;
   readonly revision: number;
 }
-
-const differ = <Id>(one: Id | undefined, other: Id | undefined): boolean => (one ?? other) !== (other ?? one);
 
 /** A missing metric reads as 0. */
 const hasFallen = (known: number, next: number): boolean => next > 0 && next < known;
@@ -33,16 +31,11 @@ export class HistoryCheck {
   async isOther(caller: Caller, { endpoint, reading }: EndpointState): Promise<boolean> {
     if (isFailure(reading)) return false;
     const known = this.mark;
-    const [clusterId, instance] = [statusOf(reading)?.clusterId, metricsOf(reading)?.instance];
-    if (differ(known?.clusterId, clusterId) || differ(known?.instance, instance)) return true;
+    const history = historyIn(reading);
+    if (known !== undefined && !mayBeSameHistory(known.history, history)) return true;
     if (known === undefined || !isBehind(known, reading)) {
       const { appliedIndex, revision } = reading;
-      this.mark = {
-        clusterId: clusterId ?? known?.clusterId,
-        instance: instance ?? known?.instance,
-        appliedIndex,
-        revision,
-      };
+      this.mark = { history: combinedHistory([{ history }, known ?? { history }]), appliedIndex, revision };
       return false;
     }
     if (!reading.hasLeader) return false;

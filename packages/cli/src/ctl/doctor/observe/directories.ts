@@ -1,4 +1,5 @@
 import { readFile, stat } from 'node:fs/promises';
+import { type Descent, descentFromText } from '@quorate/api';
 import type { Directory, ListedMember, LogPosition, UnusableDirectory } from '@quorate/doctor';
 import { memberIdFromText } from '@quorate/state-machine';
 import { badArguments } from '../../../command-line/arguments.ts';
@@ -17,6 +18,7 @@ interface OverviewJson {
   readonly database?: {
     readonly problem?: string;
     readonly appliedIndex: number;
+    readonly descent?: Descent;
     readonly members: readonly (Omit<ListedMember, 'id'> & { readonly id: string })[];
   };
   readonly log?: {
@@ -77,6 +79,7 @@ function directoryOf(path: string, { state, instance, database, log }: OverviewJ
     id: idOf(log.memberId),
     clusterId: idOf(log.clusterId),
     instance: instance === undefined ? undefined : String(instance),
+    descent: read?.descent && descentOf(read.descent),
     last: { term: countOf(term), index: countOf(index) },
     // A member does not write its commit index at once.
     committedIndex: countOf(Math.max(log.committedIndex, read?.appliedIndex ?? 0)),
@@ -94,6 +97,12 @@ function idOf(text: string): bigint {
   const id = memberIdFromText(text);
   if (id === undefined) throw new TypeError();
   return id;
+}
+
+function descentOf(value: Descent): Descent {
+  const descent = descentFromText(JSON.stringify(value));
+  if (descent === undefined) throw new TypeError();
+  return descent;
 }
 
 function countOf(value: number): number {

@@ -7,6 +7,7 @@ import {
   type Failure,
   isFailure,
   isSameAddress,
+  type ListedMember,
   type Observations,
   type Prefixes,
   type Responder,
@@ -96,26 +97,28 @@ export async function visitMembers(session: Session, prober: Prober) {
         prober.call(endpoint, MemberList, { linearizable: false }),
         handshake(endpoint, tls, prober.timeoutMs),
       ]);
-      return { endpoint, now, members: isFailure(list) ? list : list.members, ...connection };
+      return { endpoint, now, list, ...connection };
     });
-    for (const { endpoint, now, members, chain, isAccepted } of await Promise.all(visits)) {
+    for (const { endpoint, now, list, chain, isAccepted } of await Promise.all(visits)) {
       certificates.push(...chain);
       const hangs = isAccepted && isFailure(now) && now.isTimeout === true;
       if (isFailure(now)) failed.push({ ...now, endpoint, isGiven, hangs, isRejection: isAccepted && !hangs });
-      else found.push({ endpoint, isGiven, now, members });
+      else if (isFailure(list)) found.push({ endpoint, isGiven, now, members: list });
+      else found.push({ endpoint, isGiven, now, members: list.members, clusterId: list.header?.clusterId });
     }
   };
   await visit(session.endpoints, true);
-  await visit(advertisedUrls(new ClusterView(found, failed), session.endpoints), false);
+  const visitListed = (members: readonly ListedMember[]): Promise<void> => {
+    const isNew = (url: string) => ![...found, ...failed].some(({ endpoint }) => isSameAddress(endpoint, url));
+    return visit(members.flatMap(({ clientUrls }) => clientUrls.filter(isNew)).slice(0, advertisedUrlsMax), false);
+  };
+  await visitListed(new ClusterView(found, failed).members.filter(({ presence }) => presence !== 'responds'));
+  // The operator must stop each member of the history that is given up.
+  const { rivals } = new ClusterView(found, failed);
+  await visitListed(
+    rivals.flatMap(({ now, members }) => (isFailure(members) ? [] : members.filter(({ id }) => id !== now.id))),
+  );
   return { found, failed, certificates };
-}
-
-/** Returns the URLs of the members that have not responded at an endpoint of the user. */
-function advertisedUrls({ members }: ClusterView, tried: readonly string[]): string[] {
-  return members
-    .flatMap(({ presence, clientUrls }) => (presence === 'responds' ? [] : clientUrls))
-    .filter((url) => !tried.some((endpoint) => isSameAddress(endpoint, url)))
-    .slice(0, advertisedUrlsMax);
 }
 
 /**

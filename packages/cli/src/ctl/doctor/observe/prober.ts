@@ -1,4 +1,4 @@
-import { DecodeError, type Method, services } from '@quorate/api';
+import { DecodeError, instanceStatus, type Method, services } from '@quorate/api';
 import { advice, type Clock } from '@quorate/base';
 import { type CallPolicy, type Client, type Credentials, callPolicies, UnknownOutcomeError } from '@quorate/client';
 import { type Failure, isFailure, type Reading, readingOf } from '@quorate/doctor';
@@ -9,7 +9,6 @@ import type { Session } from '../../session.ts';
 
 const { Authenticate } = services.Auth.methods;
 const { Range } = services.KV.methods;
-const { Status } = services.Maintenance.methods;
 
 /** An error of a member is an observation, so the client does not wait for a better response. */
 const policy: CallPolicy = { ...callPolicies.localRead, isRepeatable: false, acceptsErrors: true };
@@ -118,7 +117,7 @@ export class Prober {
       (text) => ({ text }),
       (error: Error) => ({ problem: `/metrics cannot be read: ${error.message}` }),
     );
-    const status = await this.call(endpoint, Status, {});
+    const status = await this.call(endpoint, instanceStatus, {});
     // The metrics replace a status that the member rejects. They must not hide that it serves no clients.
     if (isFailure(status) && status.symbol === undefined) return page.then(() => status);
     return readingOf(status, await page);
