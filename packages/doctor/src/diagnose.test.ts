@@ -350,8 +350,10 @@ test('space is reported before it runs out', () => {
   assert.deepEqual(codesOf(withThird({ bytes: 8e8 })), ['warning quota-near 3']);
   assert.deepEqual(codesOf(withThird({ bytes: 9.6e8 })), ['critical quota-near 3']);
   assert.deepEqual(commandsOf(withThird({ bytes: 3e8 })), ['c3:1 defrag']);
-  assert.deepEqual(codesOf(all({ revision: 2e5, compactRevision: -1 })), ['warning never-compacted']);
-  assert.deepEqual(codesOf(all({ revision: 2e5 })), []);
+  assert.deepEqual(codesOf(all({ revision: 2e5, compactRevision: -1, bytes: 1e7, bytesInUse: 1e7 })), [
+    'warning never-compacted',
+  ]);
+  assert.deepEqual(codesOf(all({ revision: 2e5, bytes: 1e7, bytesInUse: 1e7 })), []);
 });
 
 test('a disk that has just become slow is found, and its leader is moved', () => {

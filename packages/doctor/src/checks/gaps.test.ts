@@ -38,3 +38,14 @@ test('the steps of a recovery name --mark-compacted only if a member runs etcd',
   assert.match(textFor(false), /--mark-compacted/);
   assert.doesNotMatch(textFor(true), /--mark-compacted/);
 });
+
+test('the revisions in a gap are no history to compact', () => {
+  const after = (writes: number, changes: Changes) => {
+    const sizes = { bytes: 1e7, bytesInUse: 1e7 };
+    return examine(all({ isQuorate: true, revision: 3e12 + writes, compactRevision: -1, ...sizes, ...changes }));
+  };
+  const restored = { descent: [{ fromRevision: 100, revision: 3e12 }] };
+  assert.deepEqual(codes(after(5, restored)), []);
+  assert.deepEqual(codes(after(5, { isQuorate: false })), []);
+  assert.deepEqual(commands(after(199_900, restored)), [`c1:1,c2:1,c3:1 compaction --physical ${3e12 + 197_900}`]);
+});

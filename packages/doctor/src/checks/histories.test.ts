@@ -138,11 +138,17 @@ test('the directory of a restored member has another history than the directorie
   assert.doesNotMatch(textOf(diagnosis), discards);
 });
 
-test('no other finding removes a member while histories differ', () => {
+test('no other finding removes a member or compacts while histories differ', () => {
   const members = [...three, listed(4n, { name: '', clientUrls: [] })];
   const hidden = responder(2n, { members, connected: [1n, 2n], isRaftLearner: true });
-  const responders = [responder(1n, { members, connected: [1n, 2n] }), hidden, restored([fromFile])];
+  const responders = [
+    responder(1n, { members, connected: [1n, 2n], bytes: 9e8, bytesInUse: 9e8 }),
+    hidden,
+    restored([fromFile]),
+  ];
   const diagnosis = examine(responders, { isMoveRequested: true });
-  for (const code of ['member-not-started', 'learner-listed-as-voter']) assert.match(textOf(diagnosis), RegExp(code));
+  for (const code of ['member-not-started', 'learner-listed-as-voter', 'quota-near'])
+    assert.match(textOf(diagnosis), RegExp(code));
+  assert.doesNotMatch(textOf(diagnosis), /free-space|compaction --physical/);
   assert.doesNotMatch(textOf(diagnosis), discards);
 });

@@ -5,7 +5,7 @@ import { isFailure, type Reading, type Responder, statusOf } from '../observatio
 import { isSameAddress } from '../two-histories.ts';
 import type { Context } from './context.ts';
 import { hasFullDisk } from './free-space.ts';
-import { decideFirst, hasOtherHistory } from './history-holders.ts';
+import { hasOtherHistory } from './history-holders.ts';
 import { absence, joinFlag, learner } from './members.ts';
 import { recovery, startText } from './recovery.ts';
 
@@ -180,7 +180,7 @@ function voterCount(context: Context): Finding[] {
             ? `Bring back ${view.namesOf(missing)} before you restart any other member.`
             : `Three voters tolerate a failure. ${add}`,
         ),
-        ...(hasOtherHistory(context) ? [decideFirst] : removalSteps(view)),
+        ...(hasOtherHistory(context) ? [] : removalSteps(view)),
       ],
     });
   }

@@ -5,6 +5,7 @@ import { hasAutopilot, isFailure, metricsOf, type Reading, type Responder } from
 import { criticalQuotaShare, isFragmented, quotaShareMin } from '../thresholds.ts';
 import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
+import { decideFirst, hasOtherHistory } from './history-holders.ts';
 
 /**
  * A history that was never compacted needs attention from this number of old revisions on, or from this share of the
@@ -17,6 +18,9 @@ const keptShare = 0.01;
 
 /** The database needs about so many bytes for a key beyond the key and its value. */
 const recordOverheadBytes = 50;
+
+/** Each record has a revision of this size as its key. */
+const revisionKeyBytes = 17;
 
 /** Records fill at least this share of the pages that they need. */
 const pageFillMin = 0.4;
@@ -173,12 +177,16 @@ function releaseSteps(context: Context, alarmed: readonly bigint[]): Step[] {
   return [freeSpaceStep(context, alarmed)];
 }
 
-function freeSpaceStep({ view, command }: Context, alarmed: readonly bigint[]): Step {
+function freeSpaceStep(context: Context, alarmed: readonly bigint[]): Step {
+  const { view, command } = context;
+  if (hasOtherHistory(context)) return decideFirst;
   const text = `Delete the history and release its space${alarmed.length > 0 ? ', which ends the alarm' : ''}. Watches and reads of older revisions then fail, and the members pause one after the other:`;
   return step(text, command(view.endpointsWithout(), 'free-space'));
 }
 
-export function compactStep({ view, command }: Context, revision: number): Step {
+export function compactStep(context: Context, revision: number): Step {
+  const { view, command } = context;
+  if (hasOtherHistory(context)) return decideFirst;
   const compact = command(view.endpointsWithout(), `compaction --physical ${revision}`, { isSlow: true });
   return step('Delete the history; watches and reads of older revisions then fail:', compact);
 }
@@ -199,17 +207,21 @@ function history(context: Context): Finding[] {
   if (now === undefined || view.responders.some(compactsItself) || (compactRevisionOf(context) ?? 1) > 0) return [];
   const keys = isFailure(observations.prefixes) ? metricsOf(now)?.keys : observations.prefixes.keys;
   if (keys === undefined) return [];
-  const oldRevisions = now.revision - keys;
+  const { descent = [] } = view.history;
+  const revisions = now.revision - descent.reduce((sum, one) => sum + one.revision - one.fromRevision, 0);
+  // The database cannot hold so many revisions, so a restore has skipped some. etcd does not tell how many.
+  if (revisions * revisionKeyBytes > now.bytesInUse) return [];
+  const oldRevisions = revisions - keys;
   const isLarge = now.quotaBytes > 0 && now.bytesInUse >= historyQuotaShareMin * now.quotaBytes && oldRevisions > keys;
   if (oldRevisions < oldRevisionsMin && !isLarge) return [];
   return [
     {
       code: 'never-compacted',
       severity: 'warning',
-      summary: `The history was never compacted: ${now.revision} revisions for ${keys} keys, in ${humanBytes(now.bytesInUse)}.`,
+      summary: `The history was never compacted: ${revisions} revisions for ${keys} keys, in ${humanBytes(now.bytesInUse)}.`,
       members: [],
       steps: [
-        compactStep(context, Math.ceil(now.revision * (1 - keptShare))),
+        compactStep(context, now.revision - Math.floor(revisions * keptShare)),
         step('Start the members with --auto-compaction-retention=1h.'),
       ],
     },
