@@ -62,6 +62,8 @@ test('a restore takes a snapshot that provably has the users of its revision, or
   assert.match(await choose(40, {}, ofOther(39, 40)), /^10; /);
   for (const file of [ofOther(40, 41), ofOther(38, 39), ofOther(39, 40, jobs.jumped)])
     assert.equal(await choose(40, {}, file), '50');
+  assert.equal(await choose(40, {}, snapshot(45, { span: 'b', users: '0000000b', job: jobs.jumped })), '45');
+  assert.equal(await choose(40, {}, snapshot(35, { job: jobs.second })), '50');
   assert.match(await choose(40, {}, snapshot(40, { job: jobs.second })), /^40; /);
   assert.equal(await choose(40, {}, ofOther(39, 40), snapshot(35, { users: '0000000b' })), '50');
 });

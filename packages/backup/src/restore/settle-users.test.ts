@@ -92,6 +92,10 @@ test('a restore takes the users of its moment only if they are known and have no
       { ...steady, files: [older, snapshot(25, { users: other }), snapshot(40)], revision: 45 },
       '#10 confirmed',
     ],
+    'a first snapshot with unknown users': [
+      { ...steady, files: [older, snapshot(40, { users: '00000000' })], revision: 45 },
+      '#10 confirmed',
+    ],
     'a change in a later timeline': [
       {
         ...steady,
