@@ -1,6 +1,6 @@
 import { latin1ToBytes, readUint64BE } from '@quorate/base';
 import { Slice } from '@quorate/bbolt';
-import { isAuthEnabledIn, type MvccStore, memberIdText } from '@quorate/state-machine';
+import { isAuthEnabledIn, isRestoreMarker, type MvccStore, memberIdText } from '@quorate/state-machine';
 import { BucketId, type SnapshotFileDeps } from '@quorate/storage';
 import { laterEntries, withLoadedDatabase } from '../healing/load-keys.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
@@ -128,8 +128,7 @@ async function digestAt({ clock, sha256 }: CompareDeps, store: MvccStore, revisi
     const [fromMain, fromSub]: readonly [number, number] = next;
     next = undefined;
     backend.scanRevisions(fromMain, fromSub, revision + 1, (main, sub, isTombstone, record) => {
-      // A restore marks its new revision with an empty record.
-      if (isTombstone || record.length === 0) return true;
+      if (isTombstone || isRestoreMarker(record)) return true;
       const { keyStart, keyEnd } = fields.read(record);
       const id = index.find(record, keyStart, keyEnd);
       if (id !== 0 && index.findAt(id, revision) && index.foundMain === main && index.foundSub === sub) {

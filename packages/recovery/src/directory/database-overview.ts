@@ -1,7 +1,7 @@
 import type { Descent } from '@quorate/api';
 import { attempt, type Clock, crc32c, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
 import { Database, type DatabaseDeps, type ReadTransaction, Slice, type WriteTransaction } from '@quorate/bbolt';
-import { decodeMember, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
+import { decodeMember, isRestoreMarker, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
 import {
   BucketId,
   bucketNameBytes,
@@ -134,9 +134,8 @@ async function scanRecords(transaction: ReadTransaction, clock: Clock) {
     const { keyLength, value = emptyBytes } = cursor;
     hashOfRecords = crc32c(crc32c(hashOfRecords, cursor.key, 0, keyLength), value);
     fields.read(value);
-    // A restore marks its new revision with an empty record.
     if (keyLength === tombstoneKeyBytes) keys.delete(value, fields.keyStart, fields.keyEnd);
-    else if (value.length > 0) keys.add(value, fields.keyStart, fields.keyEnd);
+    else if (!isRestoreMarker(value)) keys.add(value, fields.keyStart, fields.keyEnd);
     if (slice.spent()) await slice.rest();
   }
   return { liveKeys: keys.size, hashOfRecords };

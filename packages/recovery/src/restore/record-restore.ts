@@ -1,5 +1,6 @@
 import type { Descent, Restore } from '@quorate/api';
 import { emptyBytes, latin1ToBytes } from '@quorate/base';
+import { encodeRestoreMarker } from '@quorate/state-machine';
 import { descentKey, encodeDescent, encodeRevisionKey, MetaKey } from '@quorate/storage';
 
 /** What a restore or a recovery records in its database. */
@@ -27,8 +28,8 @@ export function recordRestore(database: RestoredDatabase, record: RestoreRecord)
   const revision = Math.max(record.revision, database.revision);
   const fromRevision = Math.min(record.from?.fromRevision ?? Infinity, database.revision);
   database.putMeta(descentKey, encodeDescent([...database.descent, { ...record.from, fromRevision, revision }]));
-  // etcd takes its revision from the last record. No client can read the empty key.
-  if (revision > database.revision) database.putRecord(revision, emptyBytes);
+  const marker = record.marksCompacted === true ? emptyBytes : encodeRestoreMarker(database.revision, revision);
+  if (revision > database.revision) database.putRecord(revision, marker);
   // The store finishes this compaction at its next start.
   if (record.marksCompacted === true)
     database.putMeta(latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(revision, 0, false));

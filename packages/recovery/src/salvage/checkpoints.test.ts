@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { CleanupStack, latin1FromBytes, latin1ToBytes, readUint64LE } from '@quorate/base';
 import { createEntry, EntryType } from '@quorate/raft';
+import { encodeRestoreMarker } from '@quorate/state-machine';
 import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { failBlock } from '../testing/disk-files.ts';
 import {
@@ -67,6 +68,18 @@ async function compacted(member: MemberFiles): Promise<void> {
   await member.purgeLog();
 }
 
+/** Writes a marker after revision 9, which names `previous` as the revision before its gap. */
+const withGap =
+  (previous: number, lastValueBytes = 0) =>
+  async (member: MemberFiles) => {
+    await member.put([...names(2, 8), `k09=${'v'.repeat(lastValueBytes)}`]);
+    const { store } = member.replay;
+    store.backend.putRevision(1000, 0, false, encodeRestoreMarker(previous, 1000));
+    store.currentRevision = 1000;
+    await member.put(names(30, 35));
+    await member.purgeLog();
+  };
+
 const rows: readonly (readonly [string, typeof compacted, (pages: Pages) => void, string, boolean?])[] = [
   ['an intact tree is one run', twoCommits, () => {}, 'index 21, revision 21, 2-21'],
   [
@@ -101,6 +114,14 @@ const rows: readonly (readonly [string, typeof compacted, (pages: Pages) => void
     compacted,
     (p) => p.copy(p.leavesOf('k02'), p.branches),
     'index 22, revision undefined',
+  ],
+  ['the gap of a restore is no hole within a leaf', withGap(9), () => {}, 'index 15, revision 1006, 2-1006'],
+  ['the gap of a restore is no hole between two leaves', withGap(9, 630), () => {}, 'index 15, revision 1006, 2-1006'],
+  [
+    'records that are missing before a marker are a hole',
+    withGap(12),
+    () => {},
+    'index 15, revision 1006, 2-7, 1002-1006',
   ],
   ['a compaction does not make an intact tree stale', compacted, () => {}, 'index 22, revision 21, 2-21'],
   [

@@ -3,7 +3,7 @@ import { type CommitMark, type DamagedCommit, DamagedTree, type Slice, type Tree
 import { BucketId, bucketNames, MetaKey, type PlainBucketId } from '@quorate/storage';
 import { pairsOf, plainBucketIds, valueIn } from './plain-buckets.ts';
 import { after, allPositions, follows, later, mainOf, type Position, positionOfKey, type Span } from './positions.ts';
-import type { Leaf, RecordLeaves } from './record-leaves.ts';
+import { isNextRecord, type Leaf, type RecordLeaves } from './record-leaves.ts';
 
 /** Leaves that have all records of a commit within a span. */
 export interface Run extends Span {
@@ -139,7 +139,8 @@ class RunBuilder {
       return;
     }
     const { from, to } = isChecked ? bounds : leaf;
-    const continues = isChecked || follows(this.last, leaf.from) || leaf.from <= after(this.scheduled);
+    const continues =
+      isChecked || follows(this.last, leaf.from) || leaf.from <= after(this.scheduled) || this.beginsAfterGap(leaf);
     if (!this.isOpen || !continues) runs.push({ from, to, source, ids: [] });
     const run = runs.at(-1) as (typeof runs)[number];
     run.ids.push(id);
@@ -170,6 +171,11 @@ class RunBuilder {
     if (this.isChecked || !this.isOpen || mainOf(this.last) >= this.scheduled) return false;
     for (const { to, isWhole } of this.source.all()) if (isWhole && to > after(this.scheduled)) return true;
     return false;
+  }
+
+  private beginsAfterGap({ id }: Leaf): boolean {
+    const [first] = this.source.records(id);
+    return first !== undefined && isNextRecord(this.last, first);
   }
 
   private fits(leaf: Leaf, bounds: Span): boolean {

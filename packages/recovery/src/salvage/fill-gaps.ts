@@ -1,5 +1,5 @@
 import { hasCode, latin1FromBytes } from '@quorate/base';
-import { KeyValueFields } from '@quorate/state-machine';
+import { isRestoreMarker, KeyValueFields } from '@quorate/state-machine';
 import { type Clues, Deduction, recordsOf } from './deduction.ts';
 import type { Holes, Present } from './key-states.ts';
 import { mainOf, overlaps, type Revisions } from './positions.ts';
@@ -56,7 +56,7 @@ export async function fillGaps(
     const key = steps.keys.get(name) ?? (name !== '' && isWidelyWritten(name, lease) ? steps.keyOf(name) : undefined);
     const fingerprint = key === undefined || record.isTombstone ? undefined : fingerprintOfRecord(record);
     key?.records.push({ revision, fingerprint, create, version, lease });
-    if (!record.isTombstone && record.value.length > 0 && key === undefined) lastForeign = revision;
+    if (!record.isTombstone && !isRestoreMarker(record.value) && key === undefined) lastForeign = revision;
     if (steps.keys.size > writesMax) return undefined;
     await pause();
   }

@@ -10,7 +10,7 @@ import {
   utf8ToBytes,
 } from '@quorate/base';
 import { EntryType } from '@quorate/raft';
-import { KeyValueFields, type MvccStore } from '@quorate/state-machine';
+import { isRestoreMarker, KeyValueFields, type MvccStore } from '@quorate/state-machine';
 import { type Backend, BucketId } from '@quorate/storage';
 import type { LogReplay } from '../healing/log-replay.ts';
 import { type BuiltState, putLease } from './build-state.ts';
@@ -143,7 +143,8 @@ export async function settleKeys(
     next = undefined;
     backend.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, isTombstone, value) => {
       if (count++ === recordsPerStep) next = [main, sub];
-      else if (isTombstone || value.length === 0) changes.push(() => backend.deleteRevision(main, sub, isTombstone));
+      else if (isTombstone || isRestoreMarker(value))
+        changes.push(() => backend.deleteRevision(main, sub, isTombstone));
       else {
         const { keyStart, keyEnd, lease } = fields.read(value);
         const doubt = doubts.of(latin1FromBytes(value, keyStart, keyEnd), main);

@@ -1,5 +1,6 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, readSavedIndex, Slice } from '@quorate/bbolt';
+import { isRestoreMarker } from '@quorate/state-machine';
 import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
 import { keepFlag } from '../directory/advice.ts';
 import { listFiles, namesIn } from '../directory/file-names.ts';
@@ -195,7 +196,7 @@ async function compareRecords({ clock }: SourceDeps, ours: Part, theirs: Part) {
   for (const record of histories[0].records(0, Infinity)) {
     while (other !== undefined && other.position < record.position) other = others.next().value;
     if (slice.spent()) await slice.rest();
-    if (other?.position !== record.position || record.value.length === 0) continue;
+    if (other?.position !== record.position || isRestoreMarker(record.value)) continue;
     result.compared++;
     if (equalBytes(record.value, other.value)) result.agreed = mainOf(record.position);
     else {

@@ -1,6 +1,6 @@
-import { attempt } from '@quorate/base';
+import { attempt, equalBytes } from '@quorate/base';
 import type { DamagedFile, LeafElement, Slice } from '@quorate/bbolt';
-import { KeyValueFields, recordLengthOf } from '@quorate/state-machine';
+import { encodeRestoreMarker, isRestoreMarker, KeyValueFields, recordLengthOf } from '@quorate/state-machine';
 import { confirmedUnsafeRevision, tombstoneKeyBytes } from '@quorate/storage';
 import { follows, mainOf, type Position, positionOf, positionOfKey, type Span, subOf } from './positions.ts';
 
@@ -25,6 +25,11 @@ export interface Leaf extends Span {
   /** From this revision on, the records of the leaf follow each other. It is 0 if all do. */
   readonly denseFrom: number;
 }
+
+/** Tells whether a history without a compaction can have no record between a position and this record. */
+export const isNextRecord = (previous: Position, { position, value }: StoredRecord): boolean =>
+  follows(previous, position) ||
+  (isRestoreMarker(value) && equalBytes(value, encodeRestoreMarker(mainOf(previous), mainOf(position))));
 
 const Flag = { hasRecords: 1, whole: 2, verified: 4 } as const;
 /** The numbers for each leaf: two for the first position, two for the last position, and `denseFrom`. */
@@ -66,10 +71,13 @@ export class RecordLeaves {
     const leaf = this.file.leaf(id);
     if (leaf.elements.some(({ isBucket }) => isBucket)) this.roots.push(id);
     this.unsafeRevision ??= confirmedUnsafeRevision(leaf.elements.map(({ key }) => key));
-    const positions = this.parse(id, leaf.elements).map(({ position }) => position);
+    const records = this.parse(id, leaf.elements);
+    const positions = records.map(({ position }) => position);
     const [first, last] = [positions[0], positions.at(-1)];
     if (first === undefined || last === undefined) return;
-    const resumed = positions.findLast((position, i) => i > 0 && !follows(positions[i - 1] as Position, position));
+    const resumed = records.findLast(
+      (record, i) => i > 0 && !isNextRecord(positions[i - 1] as Position, record),
+    )?.position;
     const denseFrom = resumed === undefined ? 0 : mainOf(resumed - 1n) + 1;
     const split = (position: Position) => [mainOf(position), subOf(position)];
     this.numbers.set([...split(first), ...split(last), denseFrom], width * id);
@@ -138,8 +146,7 @@ export class RecordLeaves {
     if (fields === undefined) return false;
     const { keyStart, keyEnd, create, mod, version, valueStart, valueEnd, lease } = fields;
     if (isTombstone) return keyEnd > keyStart && keyEnd === value.length;
-    // A restore marks its new revision with an empty record.
-    if (value.length === 0) return true;
+    if (isRestoreMarker(value)) return value.length === 0 || equalBytes(value, encodeRestoreMarker(create, main));
     const length = recordLengthOf(keyEnd - keyStart, create, mod, version, valueEnd - valueStart, lease);
     return length === value.length && keyEnd > keyStart && mod === main && create > 0 && create <= mod && version > 0;
   }

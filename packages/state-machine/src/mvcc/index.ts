@@ -27,6 +27,7 @@ export {
 export { newDraft, type ResponseDraft } from './response-draft.ts';
 export { inlineBytesMax } from './response-size.ts';
 export { loadStore, openStore } from './restore.ts';
+export { encodeRestoreMarker, isRestoreMarker } from './restore-marker.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';
 export { putsDeletedKey } from './txn-overlap.ts';

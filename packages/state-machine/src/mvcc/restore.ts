@@ -83,7 +83,7 @@ function* readRecords(
     bytes += end - start;
     lastMain = main;
     const { keyStart, keyEnd, create, version, lease } = fields.read(source, start, end);
-    // `snapshot restore --bump-revision` writes an empty KeyValue. It counts as a put of the empty key.
+    // The marker of a restore has no version. It counts as a put of the empty key.
     index.restoreRecord(source, keyStart, keyEnd, main, sub, tombstone ? 0 : create, tombstone ? 0 : version || 1);
     mainsInBatch[count] = main;
     tombstonesInBatch[count] = tombstone ? 1 : 0;
