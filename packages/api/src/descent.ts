@@ -37,6 +37,24 @@ export const isReadInGap = (descent: Descent, revision: number): boolean => skip
 export const isWatchInGap = (descent: Descent, startRevision: number): boolean =>
   skipGaps(descent, startRevision - 1) > startRevision;
 
+/** Counts the revisions after `after` and up to `last` that lie in no gap. */
+export function countRevisions(descent: Descent, after: number, last: number): number {
+  let count = last - after;
+  for (const { fromRevision, revision } of descent)
+    count -= Math.max(0, Math.min(revision - 1, last) - Math.max(fromRevision, after));
+  return count;
+}
+
+/** Goes back from `last` by `count` revisions that lie in no gap. */
+export function revisionBefore(descent: Descent, last: number, count: number): number {
+  let result = last - count;
+  for (let i = descent.length - 1; i >= 0; i--) {
+    const { fromRevision, revision } = descent[i] as Restore;
+    if (result < revision && revision <= last) result -= Math.max(0, revision - fromRevision - 1);
+  }
+  return result;
+}
+
 /** Equal descents have equal texts, which consist of ASCII characters. */
 export const descentText = (descent: Descent): string =>
   JSON.stringify(descent, ['clusterId', 'instance', 'fromRevision', 'revision']);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decideCompaction, type SpaceView } from './decide-compaction.ts';
+import { double } from '@quorate/base/testing';
+import { decideCompaction, decideIndexCompaction, type SpaceView } from './decide-compaction.ts';
 
 /** Each minute has written ten revisions, and each revision has superseded one byte. */
 function decide(minutes: number, view: Partial<SpaceView>) {
@@ -8,7 +9,7 @@ function decide(minutes: number, view: Partial<SpaceView>) {
   const bytes = 10 * minutes;
   const revisionLeaving = (bytesMax: number) =>
     bytes > Math.max(bytesMax, 0) ? Math.ceil(bytes - Math.max(bytesMax, 0)) : undefined;
-  const standard = { compactRevision: -1, inUseBytes: bytes, quotaBytes: 1_000, clientCompacts: false };
+  const standard = { compactRevision: -1, descent: [], inUseBytes: bytes, quotaBytes: 1_000, clientCompacts: false };
   return decideCompaction({ samples, superseded: { bytes, revisionLeaving }, ...standard, ...view });
 }
 
@@ -44,4 +45,20 @@ test('while a client compacts, history stays until the database is full, and the
   assert.equal(decide(90, { clientCompacts: true, quotaBytes: 1e6 }), undefined);
   assert.equal(decide(40, { clientCompacts: true, inUseBytes: 979 }), undefined);
   assert.deepEqual(decide(40, { clientCompacts: true, inUseBytes: 980 }), { revision: 100, isEarly: true });
+});
+
+test('a compaction for the key index keeps its share of the revisions that exist, not of a gap', () => {
+  const decideAt = (fromRevision: number, revision: number) => {
+    const view = double<SpaceView>({
+      samples: [{ timeMs: 0, revision }],
+      compactRevision: -1,
+      descent: [{ fromRevision, revision: 3e12 }],
+      superseded: { bytes: 1 },
+      clientCompacts: false,
+    });
+    return decideIndexCompaction(view, { inUseBytes: 900, historyBytes: 800, limitBytes: 1_000 })?.revision;
+  };
+  // Of 800 revisions, 220 stay.
+  assert.equal(decideAt(700, 3e12 + 100), 581);
+  assert.equal(decideAt(100, 3e12 + 700), 3e12 + 480);
 });

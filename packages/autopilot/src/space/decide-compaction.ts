@@ -1,3 +1,4 @@
+import { countRevisions, type Descent, revisionBefore } from '@quorate/api';
 import type { MvccStore } from '@quorate/state-machine';
 
 /** The revision of the store at one time. */
@@ -10,6 +11,7 @@ export interface SpaceView {
   /** The oldest comes first, and the last one is of now. */
   readonly samples: readonly Sample[];
   readonly compactRevision: number;
+  readonly descent: Descent;
   readonly superseded: Pick<MvccStore['superseded'], 'bytes' | 'revisionLeaving'>;
   readonly inUseBytes: number;
   readonly quotaBytes: number;
@@ -61,9 +63,11 @@ export function decideIndexCompaction(view: SpaceView, index: Usage): Compaction
   const keptBytes = historyToKeep(index, view.clientCompacts);
   if (keptBytes === undefined || view.superseded.bytes === 0) return undefined;
   const { revision } = view.samples.at(-1) as Sample;
-  const revisions = revision - Math.max(view.compactRevision, 1);
+  const revisions = countRevisions(view.descent, Math.max(view.compactRevision, 1), revision);
   const kept = keptBytes > 0 ? Math.floor((revisions * keptBytes) / index.historyBytes) : 0;
-  return kept < revisions ? { revision: revision - kept, isEarly: true, isForIndex: true } : undefined;
+  return kept < revisions
+    ? { revision: revisionBefore(view.descent, revision, kept), isEarly: true, isForIndex: true }
+    : undefined;
 }
 
 /** Keeps the database within its quota, and the history within the retention. */

@@ -51,6 +51,7 @@ test('a follower compacts for its own key index, also while a snapshot keeps the
   const clock = new ManualClock();
   const store = {
     currentRevision: 801,
+    descent: [],
     compactRevision: 0,
     clientCompactions: 0,
     liveId: () => 0,

@@ -126,7 +126,7 @@ export class SpaceKeeper {
 
   private decide(history: HistorySize): Compaction | undefined {
     const { member, index } = this.deps;
-    const { compactRevision, superseded, backend } = member.store();
+    const { compactRevision, descent, superseded, backend } = member.store();
     history.sample();
     // Compactions fail while the alarm CORRUPT is active.
     if (member.alarmedIds('CORRUPT').length > 0) return undefined;
@@ -137,7 +137,7 @@ export class SpaceKeeper {
     const { quotaBytes, indexBytes: limitBytes } = compactionLimits(this.deps);
     const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes };
     const usage = { inUseBytes: index.inUseBytes, historyBytes: index.historyBytes, limitBytes };
-    const view = { samples, clientCompacts, compactRevision, superseded, ...sizes };
+    const view = { samples, clientCompacts, compactRevision, descent, superseded, ...sizes };
     const forIndex = history.isCompacting ? undefined : decideIndexCompaction(view, usage);
     return forIndex ?? (compactRevision === history.settledRevision ? decideCompaction(view) : undefined);
   }

@@ -39,7 +39,7 @@ function setUp(isLeader = true) {
   };
   const superseded = { bytes: 500, totalBytes: 500, compactedBytes: 0, revisionLeaving: () => 40 };
   const store = {
-    ...{ currentRevision: 50, compactRevision: 0, clientCompactions: 0, superseded, backend },
+    ...{ currentRevision: 50, compactRevision: 0, descent: [], clientCompactions: 0, superseded, backend },
     liveId: () => 0,
     whenCompacted: async () => {},
   };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Descent } from '@quorate/api';
 import type { CompactionPolicy } from '../config/compaction-policy.ts';
 import { makeAutoCompaction } from './auto-compaction.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
@@ -7,11 +8,14 @@ import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-/** Starts auto-compaction of a store whose revision grows by one each minute, from 1. */
-function start(policy: CompactionPolicy) {
+/** Starts auto-compaction of a store whose revision grows by one each minute, from 1 or from its restore. */
+function start(policy: CompactionPolicy, descent: Descent = []) {
   const setup = new MaintenanceSetup();
-  const revision = () => 1 + Math.round(setup.clock.nowMs() / minuteMs);
-  const compaction = makeAutoCompaction({ ...setup, isLeader: setup.isLeader, revision }, policy);
+  const revision = () => (descent.at(-1)?.revision ?? 1) + Math.round(setup.clock.nowMs() / minuteMs);
+  const compaction = makeAutoCompaction(
+    { ...setup, isLeader: setup.isLeader, revision, descent: () => descent },
+    policy,
+  );
   compaction.start();
   return { setup, compaction };
 }
@@ -74,7 +78,7 @@ test('only the leader compacts, and a new leader knows the revision to compact t
 
 test('an idle store is compacted once', async () => {
   const setup = new MaintenanceSetup();
-  const deps = { ...setup, isLeader: setup.isLeader, revision: () => 9 };
+  const deps = { ...setup, isLeader: setup.isLeader, revision: () => 9, descent: () => [] };
   const periodic = makeAutoCompaction(deps, { mode: 'periodic', retentionMs: minuteMs });
   const byCount = makeAutoCompaction(deps, { mode: 'revision', retention: 4 });
   periodic.start();
@@ -102,4 +106,17 @@ test('revision compaction keeps the configured number of revisions and runs ever
   assert.equal(setup.lines.at(-1), 'warn: failed auto revision compaction');
   compaction.stop();
   assert.equal(setup.clock.timerCount, 0);
+});
+
+test('both modes keep the restored history for their retention', async () => {
+  const descent = [{ fromRevision: 50, revision: 3e12 }];
+  for (const [policy, proposed] of [
+    [{ mode: 'revision', retention: 8 }, ['compact 48', 'compact 3000000000002']],
+    [{ mode: 'periodic', retentionMs: 10 * minuteMs }, ['compact 3000000000000']],
+  ] as const) {
+    const { setup, compaction } = start(policy, descent);
+    await setup.clock.advanceAsync(10 * minuteMs);
+    assert.deepEqual(setup.proposed, proposed);
+    compaction.stop();
+  }
 });

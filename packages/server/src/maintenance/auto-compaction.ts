@@ -1,4 +1,4 @@
-import { errors, etcdserverpb } from '@quorate/api';
+import { type Descent, errors, etcdserverpb, revisionBefore } from '@quorate/api';
 import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
 import { compactAttributes, type RequestSpans } from '../calls/request-spans.ts';
@@ -13,6 +13,7 @@ export interface AutoCompactionDeps {
   readonly spans?: RequestSpans | undefined;
   /** Returns the current revision of the store. */
   readonly revision: () => number;
+  readonly descent: () => Descent;
 }
 
 /** Compacts the store automatically while this member is the leader. */
@@ -91,7 +92,7 @@ class PeriodicCompaction implements AutoCompaction {
   }
 }
 
-/** Keeps a number of revisions. It checks every five minutes. */
+/** Keeps a number of revisions, of which none lies in the gap of a restore. It checks every five minutes. */
 class RevisionCompaction implements AutoCompaction {
   private readonly deps: AutoCompactionDeps;
   private readonly retention: number;
@@ -113,7 +114,7 @@ class RevisionCompaction implements AutoCompaction {
   }
 
   private async compactWhenDue(): Promise<void> {
-    const revision = this.deps.revision() - this.retention;
+    const revision = revisionBefore(this.deps.descent(), this.deps.revision(), this.retention);
     if (!this.deps.isLeader() || revision <= 0 || revision === this.lastRevision) return;
     const settings = { 'revision-compaction-retention': this.retention };
     if (await compact(this.deps, 'revision', revision, settings, revisionCheckMs)) this.lastRevision = revision;

@@ -109,7 +109,8 @@ export class Maintenance {
     const every = (ms: number, action: () => Promise<void>) => tasks.push(new PeriodicTask(clock, ms, action));
     if (autoCompaction !== undefined) {
       const revision = () => store().currentRevision;
-      const compactionDeps = { ...deps, proposals: replica, isLeader: () => replica.isLeader, revision };
+      const descent = () => store().descent;
+      const compactionDeps = { ...deps, proposals: replica, isLeader: () => replica.isLeader, revision, descent };
       tasks.push(makeAutoCompaction(compactionDeps, autoCompaction));
     }
     if (corruptCheckMs > 0) every(corruptCheckMs, () => this.asLeader(() => check.periodicCheck()));

@@ -1,3 +1,4 @@
+import { isReadInGap } from '@quorate/api';
 import { type Clock, clearArray, type Slice, type SliceScheduler } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
@@ -75,7 +76,10 @@ export class CatchUp {
     this.encoder = encoder;
     this.batch = new EventBatch(encoder, times);
     this.options = options;
-    this.planner = new ScanPlanner({ clock: host.clock, states: host.states, onWork: () => this.schedule() }, options);
+    this.planner = new ScanPlanner(
+      { clock: host.clock, states: host.states, descent: () => host.history.descent, onWork: () => this.schedule() },
+      options,
+    );
   }
 
   /** Lets a watcher read the history. It has received everything before `nextRevision`. */
@@ -346,7 +350,10 @@ export class CatchUp {
     const end = group.unreadRevision;
     for (const part of group.parts(history, this.options.batchBytesMax)) {
       // Some clients resume after the header, so it must not cover the events of a later response.
-      this.batch.begin(history, part.events, part.revisions, part.nextRevision - 1, part.previous);
+      const covered = part.nextRevision - 1;
+      // Others read at the header, so it avoids the gap of a restore.
+      const header = isReadInGap(history.descent, covered) ? (part.revisions.at(-1) as number) : covered;
+      this.batch.begin(history, part.events, part.revisions, header, part.previous);
       this.send(group, part, isLast && part.nextRevision === end);
       this.batch.end();
       if (group.watchers.length === 0) break;

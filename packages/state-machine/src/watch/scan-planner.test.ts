@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Descent } from '@quorate/api';
 import { noMetrics } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { CatchUpGroup } from './catch-up-group.ts';
@@ -11,7 +12,7 @@ import { WatcherStates } from './watcher-states.ts';
 
 const current = 100_000;
 
-function start(nearRevisions = 10) {
+function start(nearRevisions = 10, descent: Descent = []) {
   const clock = new ManualClock();
   clock.advance(5000);
   let hasWork = false;
@@ -20,6 +21,7 @@ function start(nearRevisions = 10) {
     {
       clock,
       states,
+      descent: () => descent,
       onWork: () => {
         hasWork = true;
       },
@@ -194,4 +196,17 @@ test('watchers share a group if they need the same events, until their scan has 
     assert.fail(`a subscription with ${items.length} groups is left`);
   });
   assert.deepEqual([scan.cursor, scan.groups.size, others.includes(groupOf(8)), scan.groups.size], [8, 0, false, 1]);
+});
+
+test('the gap of a restore adds nothing to the distance of a watcher', () => {
+  const gap = 50_000;
+  const descent = [{ fromRevision: current - 1 - gap, revision: current }];
+  for (const [name, scanDistance, distance, joins] of [
+    ['a far scan', gap + 801, gap + 100, false],
+    ['a similar scan', gap + 800, gap + 100, true],
+    ['a near scan before the gap', gap + 11, 1, true],
+  ] as const) {
+    const { add } = start(10, descent);
+    assert.equal(scanOf(add(scanDistance)) === scanOf(add(distance)), joins, name);
+  }
 });

@@ -1,3 +1,4 @@
+import { countRevisions, type Descent, revisionBefore } from '@quorate/api';
 import { type Clock, MinHeap, type Timer } from '@quorate/base';
 import { SharedScan } from './shared-scan.ts';
 import type { Watcher } from './watcher.ts';
@@ -6,6 +7,7 @@ import type { WatcherStates } from './watcher-states.ts';
 export interface ScanPlannerDeps {
   readonly clock: Clock;
   readonly states: WatcherStates;
+  readonly descent: () => Descent;
   /** The planner calls it when it has watchers to assign. */
   readonly onWork: () => void;
 }
@@ -30,7 +32,7 @@ const visitsPerPauseMs = 50;
 
 /**
  * Decides which unsynced watchers share a scan of the history. The *distance* of a watcher is the number of revisions
- * that it lacks.
+ * that it lacks, without the gaps of restores.
  *
  * A watcher joins a scan that has not reached it yet, unless that scan is much further behind. Otherwise it starts a
  * scan. New watchers do so in *rounds*, because they arrive one after the other when many clients reconnect: they wait
@@ -63,7 +65,7 @@ export class ScanPlanner {
   /** Lets a watcher wait for a scan that begins at or before `nextRevision`. */
   add(watcher: Watcher, nextRevision: number, currentRevision: number): void {
     this.deps.states.becomeWaiting(watcher, nextRevision);
-    const distance = distanceOf(watcher, currentRevision);
+    const distance = this.distanceOf(watcher, currentRevision);
     const isAlone = isNew(watcher) && distance > this.nearRevisions && !this.findScan(watcher, distance);
     if (isAlone) this.gather(watcher);
     else this.release([watcher]);
@@ -75,7 +77,7 @@ export class ScanPlanner {
   assignNext(currentRevision: number): void {
     const watcher = this.undecided.pop();
     if (watcher.state.kind !== 'waiting') return;
-    const distance = distanceOf(watcher, currentRevision);
+    const distance = this.distanceOf(watcher, currentRevision);
     let scan = this.findScan(watcher, distance);
     if (scan === undefined) {
       // A watcher waits only once. Otherwise shorter and longer scans could delay it in turns for ever.
@@ -111,10 +113,16 @@ export class ScanPlanner {
     for (const timer of this.timers) timer.cancel();
   }
 
+  private distanceOf({ nextRevision }: Watcher, currentRevision: number): number {
+    return Math.max(countRevisions(this.deps.descent(), nextRevision - 1, currentRevision), 1);
+  }
+
   /** Returns the nearest scan that the watcher may join. */
   private findScan({ nextRevision }: Watcher, distance: number): SharedScan | undefined {
     let found: SharedScan | undefined;
-    const cursorMin = nextRevision - Math.max(this.nearRevisions, (similarFactor - 1) * distance);
+    const { descent } = this.deps;
+    const extraMax = Math.max(this.nearRevisions, (similarFactor - 1) * distance);
+    const cursorMin = revisionBefore(descent(), nextRevision, extraMax);
     for (const scan of this.scans)
       if (scan.nextWholeRevision <= nextRevision && scan.cursor >= (found?.cursor ?? cursorMin)) found = scan;
     return found;
@@ -155,6 +163,3 @@ export class ScanPlanner {
 }
 
 const isNew = ({ state }: Watcher): boolean => state.kind === 'waiting' && state.isNew;
-
-const distanceOf = ({ nextRevision }: Watcher, currentRevision: number): number =>
-  Math.max(currentRevision - nextRevision + 1, 1);
