@@ -84,7 +84,15 @@ export class ClientWatcher implements Receiver {
   }
 
   onCancelled(response: etcdserverpb.WatchResponse): void {
-    const { session, id } = this;
+    const { session, id, fromRevision, watch } = this;
+    const { compactRevision } = response;
+    const startsLater = watch !== undefined && fromRevision > watch.deliveredRevision + 1 && !this.isBetweenFragments;
+    if (startsLater && compactRevision > 0 && fromRevision >= compactRevision) {
+      // This watcher needs none of the compacted revisions.
+      this.detach();
+      if (!session.isBlocked) this.resume();
+      return;
+    }
     session.remove(this);
     session.send(emptyBytes, AnyIdWatchResponse.encode({ ...response, watchId: id }));
   }
@@ -132,6 +140,9 @@ export class ClientWatcher implements Receiver {
     const shared = this.session.findShared(this.parameters);
     if (shared === undefined || shared === watch || shared.isBetweenFragments || shared.deliveredRevision < 0) return;
     if (this.fromRevision <= shared.deliveredRevision) return;
+    // The shared watch starts earlier, so it goes on even if this watcher starts in the gap of a restore.
+    const startsLater = this.fromRevision > shared.deliveredRevision + 1;
+    if (startsLater && !watch.isStartAccepted(() => this.joinIfCaughtUp())) return;
     watch.leave(this);
     this.watch = shared;
     shared.join(this);

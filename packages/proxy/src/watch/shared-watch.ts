@@ -1,10 +1,10 @@
-import { etcdserverpb, type mvccpb, services } from '@quorate/api';
+import { errors, etcdserverpb, type mvccpb, services } from '@quorate/api';
 import { backoffMs, type Clock, type Timer } from '@quorate/base';
 import { GrpcStatus, type RequestMetadata, type StreamStatus } from '@quorate/transport';
 import type { Namespace } from '../namespace.ts';
-import type { Upstream, UpstreamStream } from '../upstream.ts';
+import type { Cancellable, Upstream, UpstreamStream } from '../upstream.ts';
 
-const { WatchRequest, WatchResponse } = etcdserverpb;
+const { RangeRequest, WatchRequest, WatchResponse } = etcdserverpb;
 const path = services.Watch.methods.Watch.path;
 const pauseMinMs = 100;
 const pauseMaxMs = 3000;
@@ -70,6 +70,12 @@ export class SharedWatch {
   /** All events up to this revision have been delivered. It is -1 until the watch is created. */
   deliveredRevision = -1;
   private nextRevision: number;
+  /**
+   * A server first creates a watch that starts in the gap of a restore, and then cancels it. The start is `accepted`
+   * when it is known that this will not happen.
+   */
+  private start: 'unknown' | 'checked' | 'accepted' = 'unknown';
+  private startCheck: Cancellable | undefined;
 
   /** @param startRevision 0 means the current revision */
   constructor(deps: SharedWatchDeps, parameters: WatchParameters, startRevision: number) {
@@ -105,6 +111,34 @@ export class SharedWatch {
     this.stream?.write(WatchRequest.encode(WatchRequest.create({ progressRequest: {} })));
   }
 
+  /**
+   * Tells whether the servers accept the start revision. If that is unknown, it asks them once, and calls `callback`
+   * if they do. Otherwise the first event shows it.
+   */
+  isStartAccepted(callback: () => void): boolean {
+    if (this.start === 'unknown' && this.header !== undefined) {
+      this.start = 'checked';
+      this.checkStart([this.nextRevision, this.nextRevision - 1], callback);
+    }
+    return this.start === 'accepted';
+  }
+
+  /** A start lies in no gap if the servers can read it or the revision before it. */
+  private checkStart([revision, ...others]: readonly number[], callback: () => void): void {
+    if (revision === undefined) return;
+    const { parameters, deps } = this;
+    const { key } = deps.namespace.prefixWatch(parameters);
+    const request = RangeRequest.encode(RangeRequest.create({ key, revision, countOnly: true, serializable: true }));
+    const options = { metadata: parameters.metadata };
+    this.startCheck = deps.upstream.unary(services.KV.methods.Range.path, request, options, (_, message, response) => {
+      if (this.hasEnded) return;
+      if (response !== null) {
+        this.start = 'accepted';
+        callback();
+      } else if (message === errors.ErrGRPCCompacted.message) this.checkStart(others, callback);
+    });
+  }
+
   private open(): void {
     const { parameters, deps } = this;
     const { key, rangeEnd } = deps.namespace.prefixWatch(parameters);
@@ -137,6 +171,7 @@ export class SharedWatch {
     if (this.header === undefined) {
       this.deliveredRevision = this.nextRevision > 0 ? this.nextRevision - 1 : header.revision;
       this.nextRevision = this.deliveredRevision + 1;
+      if (this.nextRevision >= header.revision) this.start = 'accepted';
     }
     this.header = header;
     for (const callback of this.creationCallbacks.splice(0)) callback({ header });
@@ -175,6 +210,7 @@ export class SharedWatch {
 
   private advance(revision: number): void {
     if (revision <= this.deliveredRevision) return;
+    this.start = 'accepted';
     this.deliveredRevision = revision;
     this.nextRevision = revision + 1;
   }
@@ -209,6 +245,7 @@ export class SharedWatch {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.timer?.cancel();
+    this.startCheck?.cancel();
     this.stream?.cancel();
     this.deps.onEnded(this);
   }

@@ -1,7 +1,7 @@
 // Scripts the clients and the servers of a proxy's watches.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AnyIdWatchResponse, etcdserverpb, mvccpb, services } from '@quorate/api';
+import { AnyIdWatchResponse, errors, etcdserverpb, mvccpb, services } from '@quorate/api';
 import { copyBytes, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer, GrpcStatus, type RequestMetadata } from '@quorate/transport';
@@ -144,6 +144,50 @@ test('a watcher from the past joins the shared watch when it has caught up', () 
   server(1).put(5);
   server(0).put(6);
   assert.deepEqual([past.take(), open()], [['0@5 created', '0@4 a', '0@5 a', '0@6 a'], [0]]);
+});
+
+test('a watcher joins an earlier shared watch only when it is known that its start lies in no gap', () => {
+  for (const [name, readable, reads, isShared] of [
+    ['a start after the gap', [50], [50], true],
+    ['the first revision of the gap', [49], [50, 49], true],
+    ['a later revision of the gap', [], [50, 49], false],
+  ] as const) {
+    const { upstream, server, connect, open } = setUp();
+    connect().watch({ startRevision: 5 }, 100);
+    const late = connect();
+    late.watch({ startRevision: 50 }, 100);
+    assert.deepEqual(open(), [0, 1], name);
+    const revisions: number[] = [];
+    for (const { request, respond } of upstream.calls) {
+      const { revision } = etcdserverpb.RangeRequest.decode(request);
+      revisions.push(revision);
+      if (readable.some((one) => one === revision)) respond(GrpcStatus.ok, '', new Uint8Array(0));
+      else respond(GrpcStatus.outOfRange, errors.ErrGRPCCompacted.message, null);
+    }
+    assert.deepEqual([revisions, open()], [reads, isShared ? [0] : [0, 1]], name);
+    if (isShared) continue;
+    server(1).send(0, { canceled: true, compactRevision: 100 });
+    assert.deepEqual([late.take(), open()], [['0@100 created', '0@0 canceled 100'], [0]]);
+  }
+});
+
+test('a watcher from after a gap goes on when the shared watch that it has joined is canceled', () => {
+  const { server, connect, open } = setUp();
+  const [old, fresh] = [connect(), connect()];
+  old.watch({ startRevision: 50 }, 100);
+  fresh.watch({}, 100);
+  assert.deepEqual(open(), [0]);
+  server(0).send(0, { canceled: true, compactRevision: 100 });
+  server(2).create(100);
+  server(2).put(101);
+  assert.equal(server(2).request?.startRevision, 101);
+  assert.deepEqual(
+    [old.take(), fresh.take()],
+    [
+      ['0@100 created', '0@0 canceled 100'],
+      ['0@100 created', '0@101 a'],
+    ],
+  );
 });
 
 test('a watcher from the future gets neither earlier events nor earlier progress', () => {

@@ -5,9 +5,10 @@ import { test } from 'node:test';
 import { AnyIdWatchRequest, etcdserverpb, type mvccpb } from '@quorate/api';
 import { concatBytes, emptyBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { double, ManualClock } from '@quorate/base/testing';
-import type { StreamCall } from '@quorate/transport';
+import { GrpcStatus, type StreamCall, type UnaryCallback } from '@quorate/transport';
 import { Namespace } from '../namespace.ts';
 import { History, ScriptedWatch } from '../testing/scripted-watches.ts';
+import type { Upstream } from '../upstream.ts';
 import { WatchPool } from './watch-pool.ts';
 import { WatchSession } from './watch-session.ts';
 
@@ -98,7 +99,12 @@ function runCase(seed: number): void {
   const streams: ScriptedWatch[] = [];
   const open = () => streams.filter(({ isOpen }) => isOpen);
   const stream = () => streams[streams.push(new ScriptedWatch(history)) - 1] as ScriptedWatch;
-  const upstream = { stream, unary: () => assert.fail() };
+  const reads: UnaryCallback[] = [];
+  const unary: Upstream['unary'] = (_path, _request, _options, respond) => {
+    reads.push(respond);
+    return { cancel() {} };
+  };
+  const upstream = { stream, unary };
   const pool = new WatchPool({ upstream, clock, namespace: new Namespace(emptyBytes) });
   // Other clients have used up the allowance, so that a full stream pauses its watchers at once.
   const othersBytes = seed % 2 === 0 ? 2 ** 30 : 0;
@@ -112,6 +118,7 @@ function runCase(seed: number): void {
     () => history.write([pick(keys) as Uint8Array]),
     () => below(2) === 0 && pick(open())?.fail(),
     () => clock.advance(3000),
+    () => reads.shift()?.(GrpcStatus.ok, '', emptyBytes),
     (client) => {
       const startRevision = below(2) * below(history.revision + 4);
       if (client.watchers.size < 4) client.watch({ ...kind, key: pick(keys) as Uint8Array, startRevision });
