@@ -160,8 +160,8 @@ export type Fault = Timing &
 export interface RestorePlan {
   readonly members: number;
   /**
-   * The restore adds this number to the last revision, and marks the earlier revisions as compacted. With 0, the
-   * restore does neither.
+   * The restore adds this number to the last revision. The seed decides whether it leaves a gap, or marks all earlier
+   * revisions as compacted. With 0, the restore does neither.
    */
   readonly bumpRevision: number;
   /** Crashes a member during a disk operation of its first start. */

@@ -92,6 +92,27 @@ export const watches: Mutation[] = [
     edits: [edit('watch/watch-hub.ts', 'isInGap || watcher.nextRevision < history.compactRevision', 'isInGap')],
   },
   {
+    name: 'watch from the gap of a restore continues',
+    why: 'A client that has seen lost writes does not learn of the restore.',
+    seeds: 100,
+    detectedAt: 26,
+    edits: [edit('watch/watch-hub.ts', 'isInGap || watcher.nextRevision', 'watcher.nextRevision')],
+  },
+  {
+    name: 'gap of a restore ends a watch that has missed nothing',
+    why: 'A watch from the revision after the snapshot counts as compacted.',
+    seeds: 100,
+    detectedAt: 26,
+    edits: [edit('src/descent.ts', 'skipGaps(descent, startRevision - 1)', 'skipGaps(descent, startRevision)')],
+  },
+  {
+    name: 'read in the gap of a restore succeeds',
+    why: 'A client that has seen lost writes reads the state of the snapshot at their revision.',
+    seeds: 100,
+    detectedAt: 26,
+    edits: [edit('mvcc/store.ts', 'isReadInGap(this.descent, revision)', 'false')],
+  },
+  {
     name: 'watch repeats events after a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date receives earlier events again.',
     seeds: 50,

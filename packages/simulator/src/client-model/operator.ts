@@ -162,6 +162,7 @@ export class Operator {
     const flags = this.scenario.flags.map((own) => [...own, `--initial-cluster-token=${token}`]);
     const cluster = new SimulatedCluster({ ...this.scenario, flags }, deps, old);
     const bumpRevision = backup !== undefined && chance(random, 0.2) ? 10_000 : 0;
+    const leavesGap = chance(sourceOf(this.scenario.seed, 'restore gap'), 0.7);
     const kept = backup?.revision ?? 1;
     model.violations.push(...old.violations);
     model.cluster = cluster;
@@ -180,6 +181,7 @@ export class Operator {
           initialCluster,
           token,
           bumpRevision,
+          leavesGap,
         });
       }
     }

@@ -1,9 +1,9 @@
-import { etcdserverpb, type Method, services } from '@quorate/api';
+import { errors, etcdserverpb, type Method, services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import type { Bootstrap } from '@quorate/state-machine';
 import { areEqual } from '../checkers/difference.ts';
 import { ClientStream } from '../clients/client-stream.ts';
-import type { RpcClient } from '../clients/rpc-client.ts';
+import { describeOutcome, type RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../member/simulated-node.ts';
 import { type DatabaseContent, liveKeys } from './database-content.ts';
@@ -14,6 +14,7 @@ export interface RestoreCheck {
   readonly rpc: RpcClient;
   readonly content: DatabaseContent;
   readonly bumpRevision: number;
+  readonly leavesGap: boolean;
   /** The start time of the new nodes. */
   readonly startedMs: number;
   /** The members and the ID of the new cluster. */
@@ -30,6 +31,7 @@ const { Auth, Cluster, KV, Lease, Maintenance, Watch } = services;
 const { PutRequest, RangeRequest, WatchCreateRequest, WatchRequest } = etcdserverpb;
 const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const watchTimeoutMs = 10_000;
+const progressRequestMs = 100;
 /** The maximum deviation of a node's clock rate, with a margin. */
 const driftMax = 0.03;
 
@@ -46,7 +48,8 @@ export async function checkRestoredCluster(check: RestoreCheck, isFirstStart: bo
   if (isFirstStart) await checkLeases(check);
   await checkKeys(check);
   if (check.content.isAuthEnabled) await checkUsers(check);
-  if (isFirstStart && check.bumpRevision > 0) await checkOldWatch(check);
+  if (check.leavesGap) for (const node of check.cluster.nodes) await checkGap(check, node);
+  else if (isFirstStart && check.bumpRevision > 0) await checkOldWatch(check);
   // The snapshot contains the alarms of the old cluster, which reject writes.
   if (check.content.alarms === 0) await checkWrites(check, isFirstStart ? 'first' : 'second');
 }
@@ -118,32 +121,59 @@ async function checkUsers({ cluster, content, call, reportViolation }: RestoreCh
   }
 }
 
+/** Returns `compacted at N`, or `goes on` if the watch gets an event or a progress notification. */
+async function watchFrom({ cluster, rpc }: RestoreCheck, node: SimulatedNode, startRevision: number): Promise<string> {
+  const { network, scheduler } = cluster;
+  const token = await rpc.tokenAt(node);
+  let result: string | undefined;
+  const handlers = {
+    message: ({ canceled, created, compactRevision }: etcdserverpb.WatchResponse) => {
+      if (canceled) result ??= `compacted at ${compactRevision}`;
+      else if (!created) result ??= 'goes on';
+    },
+    end: (code: number, text: string) => {
+      result ??= `${code} ${text}`;
+    },
+  };
+  const stream = new ClientStream(network, rpc.name, node, Watch.methods.Watch, handlers, token);
+  stream.send(WatchRequest.create({ createRequest: WatchCreateRequest.create({ ...all, startRevision }) }));
+  for (const endMs = scheduler.nowMs + watchTimeoutMs; result === undefined && scheduler.nowMs < endMs;) {
+    stream.send(WatchRequest.create({ progressRequest: {} }));
+    await scheduler.delay(progressRequestMs);
+  }
+  stream.cancel();
+  return result ?? 'nothing';
+}
+
 /** A watch that continues from the old cluster must learn that its revisions are compacted. */
 async function checkOldWatch(check: RestoreCheck): Promise<void> {
-  const { cluster, rpc, content, reportViolation } = check;
-  const { network, scheduler, nodes } = cluster;
-  const node = nodes[0] as SimulatedNode;
-  const token = await rpc.tokenAt(node);
-  const result = await new Promise<string>((resolve) => {
-    const timer = scheduler.after(watchTimeoutMs, () => resolve('nothing'));
-    const done = (text: string) => {
-      timer.cancel();
-      resolve(text);
-    };
-    const handlers = {
-      message: (message: etcdserverpb.WatchResponse) => {
-        if (message.canceled) done(`compacted at ${message.compactRevision}`);
-        else if (message.events.length > 0) done(`${message.events.length} events`);
-      },
-      end: (code: number, text: string) => done(`${code} ${text}`),
-    };
-    const stream = new ClientStream(network, rpc.name, node, Watch.methods.Watch, handlers, token);
-    const create = WatchCreateRequest.create({ ...all, startRevision: content.revision });
-    stream.send(WatchRequest.create({ createRequest: create }));
-  });
+  const { cluster, content, reportViolation } = check;
+  const result = await watchFrom(check, cluster.nodes[0] as SimulatedNode, content.revision);
   const wanted = `compacted at ${snapshotRevisionOf(check)}`;
   if (result !== wanted)
     reportViolation(`a watch from revision ${content.revision} received ${result} instead of ${wanted}`);
+}
+
+/** Reads and watches at both ends of the gap. Only the revisions within it count as compacted. */
+async function checkGap(check: RestoreCheck, node: SimulatedNode): Promise<void> {
+  const { rpc, content, reportViolation } = check;
+  const [last, restored] = [content.revision, snapshotRevisionOf(check)];
+  const served = `${liveKeys(content).size} keys`;
+  for (const revision of new Set([last, last + 1, last + 2, restored - 1, restored])) {
+    if (revision < last || revision > restored) continue;
+    const request = RangeRequest.create({ ...all, revision, countOnly: true, serializable: true });
+    const outcome = await rpc.call(node, KV.methods.Range, request, { timeoutMs: watchTimeoutMs });
+    const read = outcome.kind === 'ok' ? `${outcome.response.count} keys` : describeOutcome(outcome);
+    const watch = await watchFrom(check, node, revision);
+    // The new cluster may have compacted by itself meanwhile.
+    if ((node.member?.store.compactRevision ?? 0) > Math.max(content.compactRevision, last)) return;
+    const isLost = revision > last && revision < restored;
+    if (isLost ? !read.includes(errors.ErrGRPCCompacted.message) : read !== served)
+      reportViolation(`a read at ${revision} of ${node.name} received ${read}, with the gap ${last} to ${restored}`);
+    const wanted = isLost && revision > last + 1 ? `compacted at ${restored}` : 'goes on';
+    if (watch !== wanted)
+      reportViolation(`a watch from ${revision} of ${node.name} received ${watch} instead of ${wanted}`);
+  }
 }
 
 /** Writes new keys and one old key. Revisions, versions and create revisions must continue from the snapshot. */

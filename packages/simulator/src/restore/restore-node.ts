@@ -10,13 +10,15 @@ export interface RestoreSettings {
   readonly initialCluster: readonly InitialMember[];
   readonly token: string;
   readonly bumpRevision: number;
+  /** The bump compacts nothing. */
+  readonly leavesGap?: boolean;
 }
 
 const snapshotPath = 'snapshot.db';
 
 /** Puts a snapshot on the disk of a node, and restores it with the code of `quorate utl snapshot restore`. */
 export async function restoreNode(deps: RestoreNodeDeps, bytes: Uint8Array, settings: RestoreSettings): Promise<void> {
-  const { name, initialCluster, token, bumpRevision } = settings;
+  const { name, initialCluster, token, bumpRevision, leavesGap = false } = settings;
   const file = await deps.disk.open(snapshotPath, { write: true, create: true });
   await file.write([bytes], 0);
   await file.close();
@@ -30,7 +32,7 @@ export async function restoreNode(deps: RestoreNodeDeps, bytes: Uint8Array, sett
       layout: layoutOf(`${name}.etcd`),
       member,
       bumpRevision,
-      marksCompacted: bumpRevision > 0,
+      marksCompacted: bumpRevision > 0 && !leavesGap,
       walSegmentBytes: 65_536,
     },
   );

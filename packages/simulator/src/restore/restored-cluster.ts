@@ -1,6 +1,6 @@
 import type { Method } from '@quorate/api';
 import { nextBelow } from '@quorate/base';
-import { sourceOf, steadyClock } from '@quorate/simulated-io';
+import { chance, sourceOf, steadyClock } from '@quorate/simulated-io';
 import { makeBootstrap } from '@quorate/state-machine';
 import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import { rootLogin } from '../clients/users.ts';
@@ -16,6 +16,8 @@ import { restoreNode } from './restore-node.ts';
 const token = 'restored';
 const callTimeoutMs = 10_000;
 const pauseMs = 50;
+/** This share of the restores that raise the revision compacts nothing. */
+const gapRate = 0.7;
 const triesMax = 100;
 /** The time limit for a healthy cluster. */
 const settleLimitMs = 60_000;
@@ -68,24 +70,29 @@ export class RestoredCluster {
     const { cluster, snapshot, plan, seed } = this;
     const { scheduler, nodes, deps } = cluster;
     const { bumpRevision } = plan;
+    const leavesGap = bumpRevision > 0 && chance(sourceOf(seed, 'restore gap'), gapRate);
     const initialCluster = nodes.map(({ name, url }) => ({ name, peerUrls: [url] }));
     const clock = steadyClock(scheduler);
     for (const node of nodes) {
       const { name, disk } = node;
       const random = sourceOf(seed, `restore ${name}`);
       const restoreDeps = { disk: disk.disk, clock, random, sha1: deps.sha1, sha256: deps.sha256 };
-      await restoreNode(restoreDeps, snapshot.bytes, { name, initialCluster, token, bumpRevision });
+      await restoreNode(restoreDeps, snapshot.bytes, { name, initialCluster, token, bumpRevision, leavesGap });
       const initialClusterFlag = nodes.map(({ name: each, url }) => `${each}=${url}`).join(',');
       cluster.setFlags(node, [`--initial-cluster=${initialClusterFlag}`, `--initial-cluster-token=${token}`]);
     }
     const { content } = snapshot;
-    cluster.trace.add('restore', `${nodes.length} members from revision ${content.revision} of ${snapshot.member}`);
+    cluster.trace.add(
+      'restore',
+      `${nodes.length} members from revision ${content.revision} of ${snapshot.member}${leavesGap ? ', with a gap' : ''}`,
+    );
     const rpc = new RpcClient('restorer', cluster.network, content.isAuthEnabled ? rootLogin : undefined);
     return {
       cluster,
       rpc,
       content,
       bumpRevision,
+      leavesGap,
       startedMs: scheduler.nowMs,
       bootstrap: makeBootstrap(deps.sha1, initialCluster, token),
       call: (node, method, request) => this.call(rpc, node, method, request),
