@@ -141,7 +141,8 @@ stage_backup() {
   need rclone rclone
   need_packages
   SEAWEEDFS=$(command -v weed) RCLONE=$(command -v rclone) node scripts/test.ts packages/backup/src/node/stores
-  online suite backup,backup-soak,replica
+  need_etcd etcd-3.6.4 resolver
+  online suite backup,backup-soak,gaps,replica
 }
 
 stage_monitoring() {

@@ -45,6 +45,7 @@ const optionalPrograms: readonly Program[] = [
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientcheck35', package: './clientcheck', versionsOf: 'etcd35', tags: 'client35' },
   { name: 'watcher', package: './watcher' },
+  { name: 'resolver', package: './resolver' },
   { name: 'clientload', package: './clientload' },
   { name: 'kubeload', package: './kubeload' },
   { name: 'faultload', package: './faultload' },

@@ -15,6 +15,7 @@ import { runDeploySuite } from './deploy/suite.ts';
 import { runEtcd3Suite } from './etcd3-client.ts';
 import { runFlagsSuite } from './flags/suite.ts';
 import { runFullDiskSuite } from './full-disk/suite.ts';
+import { runGapsSuite } from './gaps/suite.ts';
 import { runGatewaySuite } from './gateway/suite.ts';
 import { runAuthSuite } from './grpc/auth-suite.ts';
 import { runGrpcSuite } from './grpc/suite.ts';
@@ -77,6 +78,7 @@ export const suites = {
   'leader-soak': slow(runLeaderSoak),
   backup: slow(runBackupSuite),
   'backup-soak': slow(runBackupSoak),
+  gaps: slow(runGapsSuite),
   replica: slow(runReplicaSuite),
   chaos: byDefault(runChaosSuite),
   twin: slow(runTwinSuite),

@@ -10,7 +10,7 @@ import { runInLab } from './lab-node.ts';
 import { labParts } from './lab-parts.ts';
 import { checkLargeSecrets } from './large-secrets.ts';
 import { checkLeaderKills } from './leader-kills.ts';
-import { checkRestore } from './restore.ts';
+import { checkGaps, checkRestore } from './restore.ts';
 import { measureSpeed } from './speed.ts';
 import { checkWriteLimit } from './write-limit.ts';
 
@@ -32,4 +32,11 @@ export async function runKubernetesSuite(options: Options, report: Report): Prom
 }
 
 export const runBackupKubernetesSuite = (options: Options, report: Report): Promise<void> =>
-  runOnSites([{ name: 'a restore brings deleted objects back to kube-apiserver', run: checkRestore }], options, report);
+  runOnSites(
+    [
+      { name: 'a restore brings deleted objects back to kube-apiserver', run: checkRestore },
+      { name: 'kube-apiserver is right after restores with a gap', run: checkGaps },
+    ],
+    options,
+    report,
+  );
