@@ -89,11 +89,17 @@ test('`waitFor` ends with the awaited change, or asks for progress after 50 ms, 
   assert.deepEqual([store.warnings, await store.leftovers()], [[], 0]);
 });
 
+function loseLastPut(store: ScriptedStore): void {
+  store.keys.set('m/c', { ...(store.keys.get('m/c') ?? assert.fail()), modRevision: 1 });
+  store.revision = 1_000;
+}
+
 test('without progress `waitFor` reads the range twice a second, and accepts only an unchanged range', async () => {
   const cases: [name: string, (store: ScriptedStore) => void, string, number, string[]][] = [
     ['a put outside the range', (store) => store.put('other'), 'resolved', 5, ['a@100']],
     ['a put in the range', (store) => store.put('m/c'), 'UnavailableError', 4, ['a@100', 'a@600']],
     ['a delete in the range', (store) => store.delete('m/a'), 'UnavailableError', 4, ['a@100', 'a@600']],
+    ['a restore that has lost the last put', loseLastPut, 'UnavailableError', 4, ['a@100', 'a@600']],
   ];
   for (const [name, change, ...expected] of cases) {
     const { store, mirror } = await setUp();

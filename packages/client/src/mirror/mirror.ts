@@ -303,16 +303,20 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   /** Finds out whether the mirror already has everything, because the awaited revision may belong to other keys. */
   private async confirm(options: CallOptions): Promise<void> {
-    // If no key has changed since, and their number is the same, nothing is missing.
+    // If no key is newer than the newest keys here, and the number of keys is the same, nothing is missing. The newest
+    // keys must still exist, because a restore may have lost them.
     const { appliedRevision } = this;
     const { size } = this.entries;
+    const newest = newestOf(this.entries.range());
     const request = rangeRequest(this.reader.namespace, this.selector, {
       keysOnly: true,
-      limit: 1,
-      minModRevision: appliedRevision + 1,
+      limit: newest.count + 1,
+      minModRevision: newest.revision,
     });
     const response = await this.parts.caller.call(services.KV.methods.Range, request, callPolicies.read, options);
-    if (response.kvs.length > 0 || response.count !== size || appliedRevision !== this.appliedRevision) return;
+    const { kvs, count } = response;
+    const hasSameNewest = kvs.length === newest.count && kvs.every((kv) => kv.modRevision === newest.revision);
+    if (!hasSameNewest || count !== size || appliedRevision !== this.appliedRevision) return;
     if (!this.watch.isInterrupted) this.appliedRevision = revisionOf(response);
   }
 
@@ -364,6 +368,16 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     const previous = event.type === 'put' ? this.entries.set(order, event.current) : this.entries.delete(order);
     return { ...event, previous };
   }
+}
+
+/** Returns the highest mod revision of the entries, and how many of them have it. */
+function newestOf(entries: Iterable<KeyValue<unknown>>): { readonly revision: number; readonly count: number } {
+  let [revision, count] = [0, 0];
+  for (const { modRevision } of entries) {
+    if (modRevision > revision) [revision, count] = [modRevision, 0];
+    if (modRevision === revision) count++;
+  }
+  return { revision, count };
 }
 
 function orderOfName({ key, keyBytes }: KeyName): string {
