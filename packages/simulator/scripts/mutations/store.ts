@@ -115,9 +115,7 @@ export const store: Mutation[] = [
     why: 'A read at a compacted revision returns incomplete data instead of an error.',
     seeds: 20,
     detectedAt: 1,
-    edits: [
-      edit('mvcc/store.ts', "if (revision > 0 && revision < this.compactRevision) return 'ErrGRPCCompacted';", ''),
-    ],
+    edits: [edit('mvcc/store.ts', 'revision < this.compactRevision || isReadInGap', 'isReadInGap')],
   },
   {
     name: 'key keeps the lease of an earlier put',
