@@ -1,6 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { crc32c } from '@quorate/base';
-import { KeyValueFields, withNestedTxns } from '@quorate/state-machine';
+import { isRestoreMarker, KeyValueFields, withNestedTxns } from '@quorate/state-machine';
 import type { History } from './history.ts';
 import type { StoredRecord } from './record-leaves.ts';
 import type { Request } from './salvaged-log.ts';
@@ -36,6 +36,6 @@ const lastRevisions = 16;
 export function lastPutsOf(history: History): Set<number> {
   const puts = new Set<number>();
   for (const record of history.records(Math.max(0, history.lastSeen - lastRevisions), Infinity))
-    if (!record.isTombstone && record.value.length > 0) puts.add(fingerprintOfRecord(record));
+    if (!record.isTombstone && !isRestoreMarker(record.value)) puts.add(fingerprintOfRecord(record));
   return puts;
 }
