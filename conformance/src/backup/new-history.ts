@@ -18,14 +18,21 @@ export async function restoreMember(
   return target.run('restore', ...restoreFlags(machine, cluster), ...flags);
 }
 
-/** Stops a cluster, restores each member with the same command, and starts the members. */
+/**
+ * Stops a cluster, restores the first member, then the others with the flags that it has printed, and starts the
+ * members.
+ */
 export async function restoreCluster(
   site: BackupSite,
   cluster: readonly Machine[],
   ...flags: readonly string[]
 ): Promise<void> {
   await killAll(cluster);
-  for (const machine of cluster) await restoreMember(site, machine, cluster, ...flags);
+  let given = flags;
+  for (const machine of cluster) {
+    const output = await restoreMember(site, machine, cluster, ...given);
+    given = /^Restore the other members with: (.*)$/m.exec(output)?.[1]?.split(' ') ?? given;
+  }
   await startRestored(cluster);
 }
 

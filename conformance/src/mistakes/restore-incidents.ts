@@ -60,7 +60,7 @@ function snapshotRestore(file: string, machine: Machine, cluster: readonly Machi
 async function printedBump(site: BackupSite, line: string): Promise<string> {
   const { exit, stderr } = await type(site, line);
   assert.notEqual(exit, 0);
-  return /--bump-revision=\d+ --mark-compacted/.exec(stderr)?.[0] ?? assert.fail(stderr);
+  return /--bump-revision=\d+/.exec(stderr)?.[0] ?? assert.fail(stderr);
 }
 
 async function restoreBackupAfterSnapshot(site: BackupSite): Promise<void> {

@@ -9,6 +9,7 @@ import { backupIncidents } from './backup-incidents.ts';
 import { copyScenarios } from './copy-scenarios.ts';
 import { everydayIncidents } from './everyday-incidents.ts';
 import { type Cell, Matrix } from './matrix.ts';
+import { replacementIncidents } from './replacement-incidents.ts';
 import { runRestoreIncidents } from './restore-incidents.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
 import { withCluster } from './support.ts';
@@ -25,7 +26,7 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
     if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
   }
   const newSite = () => new BackupSite(scratchDir('mistakes'));
-  await runScenarios(backupIncidents, { options, report, newSite, concurrency: 2 });
+  await runScenarios([...backupIncidents, ...replacementIncidents], { options, report, newSite, concurrency: 2 });
   if (!isInstalled('etcd37')) return;
   const cells = allCells().filter((cell) => nameOf(cell).includes(filter) && (!quick || isQuick(cell)));
   const random = new SeededRandom(options.seed);

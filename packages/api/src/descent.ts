@@ -59,6 +59,10 @@ export function revisionBefore(descent: Descent, last: number, count: number): n
 export const descentText = (descent: Descent): string =>
   JSON.stringify(descent, ['clusterId', 'instance', 'fromRevision', 'revision']);
 
+/** Tells whether a descent begins with all restores of an earlier descent. */
+export const continuesDescent = (descent: Descent, earlier: Descent): boolean =>
+  descentText(descent.slice(0, earlier.length)) === descentText(earlier);
+
 const isId = (value: unknown): boolean => value === undefined || /^[\da-f]{1,16}$/.test(String(value));
 
 const isRestore = ({ clusterId, instance, fromRevision, revision }: Restore): boolean =>

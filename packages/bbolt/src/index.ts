@@ -20,6 +20,8 @@ export { DamagedTree, type TreePart } from './salvage-tree.ts';
 export type { ScrubStep } from './scrub-pages.ts';
 export { isWorthShrinking, type ShrinkSteps } from './shrink.ts';
 export { Slice } from './slice.ts';
+/** @internal */
+export { StreamSearch } from './stream-search.ts';
 export { freeInSteps } from './truncate-in-steps.ts';
 export { defaultFillPercent, WriteBucket } from './write-bucket.ts';
 export { nodeElementBytes, WriteTransaction } from './write-transaction.ts';

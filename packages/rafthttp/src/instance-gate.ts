@@ -22,6 +22,8 @@ export type Admission = 'admitted' | 'later' | 'refused';
 export interface InstanceGate {
   /** Returns the instance that this member names in its requests. */
   text(): string | undefined;
+  /** Receives the sender of each request for raft, also if the sender runs etcd. */
+  met?(sender: PeerSender): void;
   /** Decides whether this member serves a request that names this instance. */
   check(text: string, sender: PeerSender | undefined): Admission;
 }
@@ -31,9 +33,11 @@ const openPaths = new Set(['/members', '/version', probingPath, instancePath, au
 
 function checkRequest(gate: InstanceGate, request: IncomingPeerRequest): Admission {
   const header = (name: string) => request.header(name);
-  const text = header(PeerHeader.instance);
+  if (openPaths.has(request.path)) return 'admitted';
+  const [text, sender] = [header(PeerHeader.instance), senderOf(header)];
+  if (sender !== undefined) gate.met?.(sender);
   // etcd names no instance.
-  return text === undefined || openPaths.has(request.path) ? 'admitted' : gate.check(text, senderOf(header));
+  return text === undefined ? 'admitted' : gate.check(text, sender);
 }
 
 /** Rejects the requests of other instances, with the response that etcd has for another cluster. */

@@ -7,6 +7,7 @@ export {
   type Copy,
   damageOf,
   type Findings,
+  historyOfCopy,
   memberAt,
   type OtherMember,
   ownerOf,
@@ -19,6 +20,7 @@ export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
+export { type ComparedFiles, compareFiles } from './directory/compare-contents.ts';
 export {
   checkDatabase,
   checkMark,
@@ -57,8 +59,9 @@ export {
   readContents,
   readSavedSnapshot,
 } from './directory/read-contents.ts';
-export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
+export { type Join, type Progress, RecoveryFile, type RestoreWork, type Seat } from './directory/recovery-file.ts';
 export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-history.ts';
+export { replacedError } from './directory/replaced-error.ts';
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
 export { readRequiredIndex } from './directory/required-index.ts';
 export { isNoSpace } from './directory/retention.ts';
@@ -72,10 +75,10 @@ export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-lo
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
 export type { Permissions, RepairFindings, RepairPlan } from './plan/plan-repair.ts';
-export { clockRevision, revisionGap } from './plan/revision-jump.ts';
 export { readEarlierRevision } from './plan/try-salvage.ts';
 export { driveRepair } from './repair/drive-repair.ts';
 export type { RepairConfig } from './repair-config.ts';
+export { chooseRevision, jumpText, revisionGap } from './restore/choose-revision.ts';
 export {
   type NewMember,
   type NewMemberDeps,
@@ -83,7 +86,7 @@ export {
   startLog,
   writeMembership,
 } from './restore/new-member.ts';
-export { applyOwnLog, findOwnLog, type OwnLog } from './restore/own-log.ts';
+export { type AppliedLog, applyOwnLog, findOwnLog, type OwnLog } from './restore/own-log.ts';
 export { raiseRevision } from './restore/raise-revision.ts';
 export {
   type CreateOptions,

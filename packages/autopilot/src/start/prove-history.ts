@@ -1,5 +1,6 @@
+import { likelyKinship, mayBeSameHistory, relateHistories } from '@quorate/api';
 import type { Damage } from '@quorate/base';
-import { describeInstance, type InstanceRecord, isBeginning, unknownInstance } from '@quorate/storage';
+import { describeInstance, historyOfMember, type InstanceRecord, isBeginning, unknownInstance } from '@quorate/storage';
 import type { MemberPeer } from './survey.ts';
 
 /** What a directory says about the cluster that it has belonged to. */
@@ -32,10 +33,12 @@ export function objectToReplacement(
   const named = running.find(({ instance }) => instance?.id !== undefined);
   const witness = named ?? running.find(({ instance }) => instance !== undefined && isBeginning(instance));
   if (witness?.instance !== undefined) {
-    if (ownInstance.id !== undefined && ownInstance.id === witness.instance.id) return undefined;
+    // The files cannot be compared, or a majority has outvoted them. So only the random ids can speak for one history.
+    const relation = relateHistories({ instance: ownInstance.id }, { instance: witness.instance.id });
+    if (likelyKinship(relation) === 'same') return undefined;
     return `this directory has ${describeInstance(ownInstance)}, but ${witness.url} has ${describeInstance(witness.instance)}`;
   }
-  if (own !== undefined && running.some(({ clusterId }) => clusterId !== own.clusterId))
+  if (own !== undefined && running.some((peer) => !mayBeSameHistory(historyOfMember(own), historyOfMember(peer))))
     return 'this directory belongs to a cluster with another id';
   if (damage?.kind !== 'different') return undefined;
   return 'the other members have no instance id, so nothing proves that they have the history of this directory';

@@ -1,19 +1,18 @@
+import { continuesDescent, type History, mayBeSameHistory } from '@quorate/api';
 import type { RestoreFields } from '../format/names.ts';
 import { periodsOf, spanOf } from './periods.ts';
 import { Succession } from './succession.ts';
-import { type Timeline, withArchivedFiles } from './timeline.ts';
-
-/** A restore of several members raises the revision by a multiple of this number. */
-export const bumpStep = 1_000_000_000;
+import { historyOfTimeline, type Timeline, withArchivedFiles } from './timeline.ts';
 
 /**
  * Tells which timelines are later states of one cluster. A timeline is the later state of an earlier timeline if the
- * job has found the same history in both, or if a recorded restore from this target has begun it.
+ * job has found the same history in both, or if an operator has restored its cluster from a cluster of this target.
  */
 export class Histories {
   private readonly succession: Succession;
   private readonly restores: readonly RestoreFields[];
 
+  /** @param restores the records that earlier releases have written to the target */
   constructor(timelines: readonly Timeline[], restores: readonly RestoreFields[]) {
     this.succession = new Succession(timelines);
     this.restores = restores;
@@ -33,29 +32,42 @@ export class Histories {
    * restore. It leaves out a timeline that has never had a key, or that cannot be restored.
    */
   replacedBy(later: Timeline): Timeline[] {
-    const ids = new Set(this.succession.predecessorsOf(later).map(({ timeline }) => timeline));
-    const replaced = this.succession.timelines.filter(
+    const replaced = this.before(later).filter(
       (one) =>
-        ids.has(one.id) &&
         !this.isLaterState(later, one) &&
         periodsOf(withArchivedFiles(one)).some(({ lastRevision }) => lastRevision > 1),
     );
     return replaced.filter((one) => !replaced.some((other) => this.isLaterState(other, one)));
   }
 
+  private before(later: Timeline): Timeline[] {
+    const ids = new Set(this.succession.predecessorsOf(later).map(({ timeline }) => timeline));
+    return this.succession.timelines.filter(({ id }) => ids.has(id));
+  }
+
   private isLaterState(later: Timeline, earlier: Timeline): boolean {
     const entry = this.succession.predecessorsOf(later).find(({ timeline }) => timeline === earlier.id);
     if (entry === undefined) return false;
-    if (entry.continuedBy === later.id) return true;
-    // The manifest still has the revisions of the timelines that the retention has deleted.
-    const continued = later.manifest.predecessors.filter(({ continuedBy }) => continuedBy === later.id);
-    const revisions = [spanOf(later).firstRevision, ...continued.map(({ revision }) => revision)];
-    // No cluster gets near the raised revision by its own writes, least of all a cluster that has started empty.
-    // `quorate recover --keep` adds a second step to a restored database.
+    if (entry.continuedBy === later.id || this.isRestoredSince(later, earlier)) return true;
+    // Such a record has only the first revision of the restored cluster, which is one lower without keys.
+    const { firstRevision } = spanOf(later);
     return this.restores.some(({ revision, bump }) => {
-      // A database without keys starts one revision lower.
-      const [low, high] = [revision + bump - 1, revision + bump + 1.5 * bumpStep];
-      return Math.max(entry.revision, bumpStep / 2) < low && revisions.some((one) => low <= one && one < high);
+      const start = revision + bump - 1;
+      return entry.revision < start && start <= firstRevision;
+    });
+  }
+
+  /**
+   * Tells whether the later cluster has a restore from this target that the earlier cluster lacks. The operator has
+   * then given up the earlier cluster on purpose. A snapshot file names no cluster, so its restore does not count.
+   */
+  private isRestoredSince(later: Timeline, earlier: Timeline): boolean {
+    const { descent = [] } = later.manifest;
+    const sources = this.before(later).map(historyOfTimeline);
+    return descent.some(({ clusterId, instance }, i) => {
+      const source: History = { clusterId, instance, descent: descent.slice(0, i) };
+      const isNew = !continuesDescent(earlier.manifest.descent ?? [], descent.slice(0, i + 1));
+      return isNew && clusterId !== undefined && sources.some((one) => mayBeSameHistory(one, source));
     });
   }
 }

@@ -1,3 +1,4 @@
+import type { History } from '@quorate/api';
 import type { StoredFile } from '../backup-store.ts';
 import { comparePlaces, emptyManifest, isSuspect, type Manifest } from '../format/manifest.ts';
 import {
@@ -136,3 +137,10 @@ function withoutReplaced(all: SegmentFile[]): Pick<Timeline, 'segments' | 'repla
   }
   return { segments: segments.sort((a, b) => a.after - b.after || compareEnds(a, b)), replaced };
 }
+
+/** Returns what a timeline has recorded about its cluster. */
+export const historyOfTimeline = ({ clusterId, manifest }: Pick<Timeline, 'clusterId' | 'manifest'>): History => ({
+  clusterId,
+  instance: manifest.instance,
+  descent: manifest.descent,
+});

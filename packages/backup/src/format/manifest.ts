@@ -3,6 +3,7 @@
  *
  *     {"version":1,"checksum":NUMBER,"content":{…}}
  */
+import type { Descent } from '@quorate/api';
 import { CodedError, crc32c, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { damaged } from '../errors.ts';
 import { latestSpanFirst, type UsersSpan } from './users.ts';
@@ -44,6 +45,8 @@ export interface SnapshotEntry extends SnapshotPlace {
 export interface Manifest {
   /** The instance id of a cluster of Quorate. */
   readonly instance?: string | undefined;
+  /** The descent in the timeline's snapshots. The manifests of earlier releases lack it. */
+  readonly descent?: Descent | undefined;
   readonly isEncrypted: boolean;
   readonly predecessors: readonly Predecessor[];
   readonly snapshots: readonly SnapshotEntry[];
@@ -85,9 +88,11 @@ function union<Entry>(
 
 export function mergeManifests(a: Manifest, change: Partial<Manifest>): Manifest {
   const b = { ...emptyManifest, ...change };
+  const descent = a.descent ?? b.descent;
   const damaged = [...new Set([...(a.damaged ?? []), ...(b.damaged ?? [])])].sort();
   return {
     instance: a.instance ?? b.instance,
+    ...(descent && { descent }),
     isEncrypted: a.isEncrypted || b.isEncrypted,
     predecessors: union(
       [...a.predecessors, ...b.predecessors],

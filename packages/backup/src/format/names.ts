@@ -113,9 +113,6 @@ export function hashName(timeline: string, { revision, compactRevision, timeMs, 
 export const manifestName = (timeline: string, runMs: number, job: string): string =>
   `${timeline}/manifests/${paddedRun(runMs)}-${job}.json`;
 
-export const restoreName = ({ revision, bump, restore, member }: RestoreFields): string =>
-  `${restoresFolder}/${revision}-${bump}-${restore}-${member}.json`;
-
 export function parseSnapshot(file: StoredFile): SnapshotFile | undefined {
   const [found, low, high, timeMs, users = '', job = '', age] = snapshotPattern.exec(file.name) ?? [];
   if (found === undefined) return undefined;

@@ -12,7 +12,6 @@ import {
   manifestName,
   parseRestore,
   parseSegment,
-  restoreName,
   type SegmentFile,
   timelineName,
 } from './names.ts';
@@ -98,12 +97,12 @@ test('a snapshot yields its database in large pieces, and its digest only if tha
 
 test('only the names that a job or a restore chooses are those of a backup', () => {
   const restore = { revision: 5, bump: 7, restore: jobs.first, member: jobs.second };
+  const restoreName = `restores/5-7-${jobs.first}-${jobs.second}.json`;
   const names = [snapshot(1).name, segment(1, 2).name, hash(2).name, manifestName(timelineId, 1, jobs.first)];
-  for (const name of [...names, restoreName(restore)])
-    assert.ok(isBackupName(name) && !isBackupName(`${name}.x`), name);
+  for (const name of [...names, restoreName]) assert.ok(isBackupName(name) && !isBackupName(`${name}.x`), name);
   for (const name of names)
     assert.ok(!isBackupName(`x${name}`) && !isBackupName(name.replace(timelineId, `${timelineId}/x`)), name);
-  assert.deepEqual(parseRestore({ name: restoreName(restore), bytes: 1 }), restore);
+  assert.deepEqual(parseRestore({ name: restoreName, bytes: 1 }), restore);
   assert.equal(parseRestore({ name: 'restores/notes', bytes: 1 }), undefined);
   assert.equal(timelineName(Date.UTC(2026, 11, 26, 4, 51, 27, 600), 'ab', 15), '20261226T045127Z-ab-0000000f');
   assert.equal(baseNameOf({ name: 'a/b/c' }), 'c');

@@ -1,6 +1,7 @@
+import { mayBeSameHistory } from '@quorate/api';
 import { spanOf } from '../catalog/periods.ts';
 import { endOf, type Succession } from '../catalog/succession.ts';
-import { hasData, type Timeline } from '../catalog/timeline.ts';
+import { hasData, historyOfTimeline, type Timeline } from '../catalog/timeline.ts';
 import type { Predecessor } from '../format/manifest.ts';
 import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { isOtherHistory, type TimelineEnd } from './timeline-end.ts';
@@ -28,9 +29,8 @@ export interface Successor {
   readonly pauseMsAfter: (timeline: Timeline) => number | undefined;
 }
 
-const mayBeOf = ({ clusterId, manifest }: Timeline, cluster: ClusterIdentity): boolean =>
-  clusterId === cluster.clusterId &&
-  (manifest.instance ?? cluster.instance) === (cluster.instance ?? manifest.instance);
+const mayBeOf = (timeline: Timeline, cluster: ClusterIdentity): boolean =>
+  mayBeSameHistory(historyOfTimeline(timeline), cluster);
 
 const isEncrypted = ({ manifest, stored }: Timeline): boolean =>
   manifest.isEncrypted || stored.snapshots.some((snapshot) => snapshot.isEncrypted);

@@ -1,3 +1,4 @@
+import { mayBeSameHistory } from '@quorate/api';
 import { CodedError } from '@quorate/base';
 import type { Position } from '../format/segment.ts';
 import type { ClusterHead, ClusterReads, MemberStatus } from './cluster-reads.ts';
@@ -76,8 +77,7 @@ export class ClusterCheck {
 
   async checkStatus(): Promise<MemberStatus> {
     const status = await this.deps.reads.status();
-    const { instance = status.instance } = this.deps.known();
-    if ((status.instance ?? instance) !== instance) {
+    if (!mayBeSameHistory({ instance: this.deps.known().instance }, { instance: status.instance })) {
       const { clusterId } = await this.deps.reads.head();
       throw timelineEnd(clusterId === this.deps.known().clusterId ? 'restored' : 'other');
     }

@@ -1,7 +1,8 @@
-import { services } from '@quorate/api';
+import { type Descent, services } from '@quorate/api';
 import { crc32c } from '@quorate/base';
 import type { Snapshot } from '../catalog/timeline.ts';
 import { snapshotName } from '../format/names.ts';
+import { SnapshotDescent } from '../format/snapshot-descent.ts';
 import { databaseOf } from '../format/snapshot-digest.ts';
 import { usersIdOf } from '../format/users.ts';
 import type { RunClock } from './clocks.ts';
@@ -24,6 +25,7 @@ export interface SnapshotProgress {
 export interface SavedSnapshot extends Snapshot {
   readonly members: readonly string[];
   readonly checksum: number;
+  readonly descent: Descent;
   /** The snapshot has the users of these polls. They are missing if the users changed when the snapshot began. */
   readonly polls: EqualPolls | undefined;
 }
@@ -51,11 +53,13 @@ export async function saveSnapshot(
     const timer = clock.setTimer(silenceMs, () => scope.end(new Error('the member sends nothing')));
     return responses.next().finally(() => timer.cancel());
   };
+  const search = new SnapshotDescent();
   let [received, bytes, checksum] = [0, 0, 0];
   async function* blobs(first: Awaited<ReturnType<typeof next>>): AsyncGenerator<Uint8Array> {
     for (let response = first; !response.done; response = await next()) {
       received += response.value.blob.length;
       onProgress({ bytes: received, totalBytes: received + response.value.remainingBytes });
+      search.add(response.value.blob);
       yield response.value.blob;
     }
   }
@@ -84,7 +88,18 @@ export async function saveSnapshot(
     const name = snapshotName(timeline, fields);
     await store.write(name, counted(encoding.encrypt(checked(blobs(first)))));
     const span = polls && usersIdOf(polls.span);
-    return { ...fields, name, bytes, checksum, runMs, isSuspect: false, members: [...members], span, polls };
+    return {
+      ...fields,
+      name,
+      bytes,
+      checksum,
+      runMs,
+      isSuspect: false,
+      members: [...members],
+      span,
+      polls,
+      descent: search.descent,
+    };
   } finally {
     scope.end(new Error('the snapshot has ended'));
     await responses.return();

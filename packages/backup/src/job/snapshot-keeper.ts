@@ -181,8 +181,8 @@ export class SnapshotKeeper {
     }).finally(() => {
       this.progress = undefined;
     });
-    const { name, high, runMs, bytes, members, span, checksum, polls } = snapshot;
-    manifest.add({ snapshots: [{ name, high, runMs, bytes, members, span, checksum }] });
+    const { name, high, runMs, bytes, members, span, checksum, polls, descent } = snapshot;
+    manifest.add({ snapshots: [{ name, high, runMs, bytes, members, span, checksum }], descent });
     if (polls !== undefined) users.markSaved(polls);
     users.record();
     this.savedSpan = span;

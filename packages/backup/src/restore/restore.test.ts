@@ -3,7 +3,6 @@ import { type TestContext, test } from 'node:test';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
 import { BucketId } from '@quorate/storage';
-import { bumpStep } from '../catalog/histories.ts';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
@@ -11,7 +10,7 @@ import { FakeCluster } from '../testing/fake-cluster.ts';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
 import { loadTimelines, withPlan } from './plan.ts';
 import { withKeys } from './read-keys.ts';
-import { loadRestores, recordRestore, restoreOf } from './restore-records.ts';
+import { highestRevisionOf, loadRestores } from './restore-records.ts';
 import { verify } from './verify.ts';
 import { compactDatabase, withStore } from './with-store.ts';
 import { writeDatabase } from './write-database.ts';
@@ -232,17 +231,14 @@ test('a restore applies each change once, although the segments of two jobs over
   }
 });
 
-test('the record of a restore stays in the target, and is no timeline', async (t) => {
+test('the record that a restore of an earlier release has written is read, and is no timeline', async (t) => {
   const { store } = await new SimulatedSetup(t).deps();
-  const fields = { ...restoreOf('timeline', 5, ['a', 'b'], 'a'), bump: bumpStep };
-  await recordRestore(store, fields);
-  const records = (await loadRestores(store)).map(({ revision, restore, member, bump }) => ({
-    revision,
-    restore,
-    member,
-    bump,
-  }));
-  assert.deepEqual([records, await loadCatalog(store)], [[fields], []]);
+  await store.write('restores/5-1000000000-0000000a-0000000b.json', new Uint8Array(1));
+  const restores = await loadRestores(store);
+  assert.deepEqual(
+    [restores.length, highestRevisionOf([], restores), await loadCatalog(store)],
+    [1, 1_000_000_005, []],
+  );
 });
 
 test('a restore does not mix the histories of two copies of a cluster', async (t) => {

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { mvccpb } from '@quorate/api';
 import { type CodedError, hasCode, latin1ToBytes } from '@quorate/base';
-import { bumpStep } from '../catalog/histories.ts';
-import type { RestoreFields } from '../format/names.ts';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
 import type { Question } from './choices.ts';
 import type { Moment } from './contract.ts';
@@ -12,12 +10,15 @@ import { settleUsers } from './settle-users.ts';
 import { writeDatabase } from './write-database.ts';
 
 /** Describes a restore, or its choices. Timelines and snapshots have numbers in their order, from 1. */
-async function outcomeOf(setup: SimulatedSetup, moment: Moment = {}, restores: readonly RestoreFields[] = []) {
+async function outcomeOf(setup: SimulatedSetup, moment: Moment = {}, recordedBump?: number) {
   const deps = await setup.deps();
+  // The restores of earlier releases have written such a file.
+  const record = `restores/4-${recordedBump}-0000000a-0000000b.json`;
+  if (recordedBump !== undefined) await deps.store.write(record, new Uint8Array(1));
   const ids = (await setup.timelines()).map(({ id }) => id);
   const numberOf = (name: string) => setup.names('snapshots').findIndex((one) => one.endsWith(name)) + 1 || name;
   try {
-    return await withSettledPlan(deps, moment, restores, async (plan, { later }) => {
+    return await withSettledPlan(deps, moment, async (plan, { later }) => {
       const { snapshot } = await settleUsers(deps, plan, moment, later);
       await writeDatabase(deps, { ...plan, usersFrom: snapshot }, '/db');
       return `timeline ${ids.indexOf(plan.period.timeline.id) + 1}, users ${numberOf(snapshot.name)}`;
@@ -31,6 +32,8 @@ async function outcomeOf(setup: SimulatedSetup, moment: Moment = {}, restores: r
       return usersFrom === undefined ? `timeline ${ids.indexOf(timeline) + 1}` : `users ${numberOf(usersFrom)}`;
     });
     return `choose ${names.join(' or ')}`;
+  } finally {
+    setup.files.delete(record);
   }
 }
 
@@ -62,7 +65,7 @@ function compactUnsaved({ cluster }: SimulatedSetup): void {
   cluster.compactRevision = cluster.revision;
 }
 
-const record: RestoreFields = { revision: 4, bump: bumpStep, restore: '', member: '' };
+const bumpStep = 1_000_000_000;
 
 test('a restore stops if a newer timeline is that of a wiped cluster, whatever that cluster writes', async (t) => {
   const setup = await saved(t);
@@ -77,7 +80,7 @@ test('a restore stops if a newer timeline is that of a wiped cluster, whatever t
   assert.equal(await outcomeOf(setup, { timeline: (await setup.timelines())[1]?.id }), 'timeline 2, users 2');
   await save(setup, 'c=2', 'c=3', 'c=4', 'c=5');
   // A restore that was only a test explains no timeline.
-  assert.equal(await outcomeOf(setup, {}, [record]), both);
+  assert.equal(await outcomeOf(setup, {}, bumpStep), both);
   compactUnsaved(setup);
   await save(setup);
   assert.equal(await outcomeOf(setup), 'choose timeline 1 or timeline 3');
@@ -94,18 +97,17 @@ test('a restore does not stop after a compaction, or after a cluster that has ne
   assert.equal(await outcomeOf(setup), 'timeline 3, users 3');
 });
 
-test('a restore does not stop after a recorded restore, until that cluster is wiped too', async (t) => {
+test('a restore does not stop after a restore that an earlier release has recorded, until that cluster is wiped too', async (t) => {
   const setup = await saved(t);
   replaceCluster(setup);
   await save(setup, 'c=2');
   replaceCluster(setup, bumpStep + 4);
   await save(setup);
-  assert.equal(await outcomeOf(setup, {}, [record]), 'timeline 3, users 3');
-  for (const bump of [0, 5 * bumpStep])
-    assert.equal(await outcomeOf(setup, {}, [{ ...record, bump }]), 'choose timeline 1 or timeline 2 or timeline 3');
+  assert.equal(await outcomeOf(setup, {}, bumpStep), 'timeline 3, users 3');
+  assert.equal(await outcomeOf(setup, {}, 5 * bumpStep), 'choose timeline 1 or timeline 2 or timeline 3');
   replaceCluster(setup);
   await save(setup);
-  assert.equal(await outcomeOf(setup, {}, [record]), 'choose timeline 3 or timeline 4');
+  assert.equal(await outcomeOf(setup, {}, bumpStep), 'choose timeline 3 or timeline 4');
 });
 
 test('a restore stops if the users have changed since its moment, also in a later timeline', async (t) => {

@@ -1,17 +1,17 @@
 import { Histories } from '../catalog/histories.ts';
-import { spanOf } from '../catalog/periods.ts';
 import type { Timeline } from '../catalog/timeline.ts';
-import { baseNameOf, type RestoreFields } from '../format/names.ts';
+import { baseNameOf } from '../format/names.ts';
 import { mustChoose } from './choices.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 import { timelineText } from './pin-moment.ts';
 import { withPlan } from './plan.ts';
+import { highestRevisionOf, loadRestores } from './restore-records.ts';
 
 /** The state of the target in which a plan was made. */
 export interface Catalog {
   /** The timelines with later states of the plan's cluster, the oldest first. */
   readonly later: readonly Timeline[];
-  /** The highest revision of all timelines. */
+  /** The highest revision that the target shows. */
   readonly highestRevision: number;
 }
 
@@ -19,12 +19,12 @@ export interface Catalog {
  * Works like {@link withPlan}, but stops if the keys of the plan may not be those that the caller means.
  * @throws CodedError backup/choice, backup/moment
  */
-export function withSettledPlan<Result>(
+export async function withSettledPlan<Result>(
   deps: ReadDeps,
   moment: Moment,
-  restores: readonly RestoreFields[],
   work: (plan: Plan, catalog: Catalog) => Promise<Result>,
 ): Promise<Result> {
+  const restores = await loadRestores(deps.store);
   return withPlan(deps, moment, (plan, timelines) => {
     const histories = new Histories(timelines, restores);
     const { timeline } = plan.period;
@@ -33,7 +33,7 @@ export function withSettledPlan<Result>(
       checkHistory(deps, timeline, histories.replacedBy(timeline));
     }
     if (moment.snapshot === undefined) checkSnapshot(deps, plan);
-    const highestRevision = Math.max(...timelines.map((one) => spanOf(one).lastRevision));
+    const highestRevision = highestRevisionOf(timelines, restores);
     return work(plan, { later: histories.after(timeline), highestRevision });
   });
 }

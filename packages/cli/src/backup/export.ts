@@ -2,7 +2,6 @@ import { withKeys, withSettledPlan, writeDatabase } from '@quorate/backup/parts'
 import { LeaseTtls } from '@quorate/transfer';
 import type { Invocation } from '../command-line/command.ts';
 import { exportFormat, writeExport } from '../ctl/transfer/write-export.ts';
-import { loadRestoresIfReadable } from './histories.ts';
 import { prefixOf } from './key-text.ts';
 import { commandWithoutMoment, withChoices } from './print-choices.ts';
 import { momentOf, planText, withSource, withTemporaryFile } from './source.ts';
@@ -14,9 +13,8 @@ export function exportKeys(invocation: Invocation): Promise<void> {
   return withSource(invocation, (source) =>
     withTemporaryFile(flags, async (path) => {
       const moment = momentOf(flags, source);
-      const restores = await loadRestoresIfReadable(source);
-      const origin = await withChoices(commandWithoutMoment(invocation), moment, () =>
-        withSettledPlan(source, moment, restores, async (plan) => {
+      const origin = await withChoices({ command: commandWithoutMoment(invocation) }, moment, () =>
+        withSettledPlan(source, moment, async (plan) => {
           await writeDatabase(source, plan, path);
           source.note(`Exporting ${planText(plan, moment)}.`);
           return { clusterId: BigInt(`0x${plan.period.timeline.clusterId}`), revision: plan.revision };

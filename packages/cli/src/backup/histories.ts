@@ -12,13 +12,9 @@ import { CodedError } from '@quorate/base';
 import { localTime } from '../local-time.ts';
 import type { Source } from './source.ts';
 
-/** Without the records of the restores, the commands only ask more often. */
-export const loadRestoresIfReadable = ({ store }: Source): ReturnType<typeof loadRestores> =>
-  loadRestores(store).catch(() => []);
-
 /** Returns the timelines of other histories that the latest timelines have replaced, and warns of them. */
 export async function noteReplaced(source: Source, timelines: readonly Timeline[]): Promise<Timeline[]> {
-  const histories = new Histories(timelines, await loadRestoresIfReadable(source));
+  const histories = new Histories(timelines, await loadRestores(source.store));
   const replaced = [...new Set(histories.latest.flatMap((one) => histories.replacedBy(one)))];
   for (const { id } of replaced)
     source.note(`Warning: the cluster of timeline ${id} was wiped or replaced, so a restore needs --timeline.`);

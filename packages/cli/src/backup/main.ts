@@ -128,7 +128,12 @@ const root: Command = {
         flag(
           'bump-revision',
           'uint',
-          'adds this number to the revision and compacts the history; if you omit the flag, the number is at least a billion; an explicit 0 keeps the revision and the history',
+          'adds this number to the revision; by default the new revision is above all earlier revisions; an explicit 0 keeps the revision',
+        ),
+        flag(
+          'mark-compacted',
+          'bool',
+          'compacts the history, so that all old watches end; members that run etcd need this flag',
         ),
         formatFlag,
       ],

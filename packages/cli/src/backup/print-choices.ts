@@ -21,12 +21,17 @@ export function flagsOfMoment({ timeline, snapshot, usersFrom, revision, timeMs 
     .join(' ');
 }
 
-/**
- * Runs a step that may stop for a choice, and then fails with a complete command for each choice.
- * @param command see {@link commandWithoutMoment}
- */
+/** The command that each printed choice repeats. */
+export interface RepeatedCommand {
+  /** The command line without the flags of the moment, quoted for a shell. */
+  readonly command: string;
+  /** This flag skips the confirmation. A choice that drops the asked time does not get the flag. */
+  readonly confirmFlag?: string | undefined;
+}
+
+/** Runs a step that may stop for a choice, and then fails with a complete command for each choice. */
 export async function withChoices<Result>(
-  command: string,
+  { command, confirmFlag }: RepeatedCommand,
   moment: Moment,
   work: () => Promise<Result>,
 ): Promise<Result> {
@@ -35,9 +40,11 @@ export async function withChoices<Result>(
   } catch (error) {
     if (!hasCode(error, 'backup/choice')) throw error;
     const { problem, choices } = (error as CodedError<string, Question>).data as Question;
-    const lines = choices.map(
-      ({ change, effect }) => `\n\nFor ${effect}:\n  ${command} ${flagsOfMoment({ ...moment, ...change })}`,
-    );
+    const lines = choices.map(({ change, effect }) => {
+      const chosen = { ...moment, ...change };
+      const words = [command, chosen.timeMs === moment.timeMs ? confirmFlag : undefined, flagsOfMoment(chosen)];
+      return `\n\nFor ${effect}:\n  ${words.filter(Boolean).join(' ')}`;
+    });
     throw new ExitError(exitCodes.failure, `${problem}. Choose what to restore.${lines.join('')}`, { cause: error });
   }
 }

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { baseNameOf, bumpStep, type Moment, type Plan } from '@quorate/backup/parts';
+import { baseNameOf, historyOfTimeline, type Moment, type Plan } from '@quorate/backup/parts';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { sha256 } from '@quorate/base/node';
 import { restoreDirectoryName } from '@quorate/storage';
@@ -9,7 +9,7 @@ import { cleanUpOnSignal } from '../clean-up-on-signal.ts';
 import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { localTime } from '../local-time.ts';
-import { hasPeers, layoutOfFlags, newMemberOf } from '../utl/new-member-flags.ts';
+import { hasPeers, layoutOfFlags, newMemberOf, revisionNotes } from '../utl/new-member-flags.ts';
 import { type ChosenRestore, chooseRestore, type WrittenRestore } from './choose-restore.ts';
 import { commandWithoutMoment, flagsOfMoment } from './print-choices.ts';
 import { planText, type Source, wantsJson, withSource } from './source.ts';
@@ -20,12 +20,7 @@ export function restore(invocation: Invocation): Promise<void> {
   const isJson = wantsJson(flags);
   if (flags.text('data-dir') === '') throw badArguments('--data-dir is empty');
   return withSource(invocation, async (source) => {
-    const chosen = await chooseRestore(source, flags, {
-      command: commandWithoutMoment(invocation),
-      cluster: [...flags.list('initial-cluster').toSorted(), flags.text('initial-cluster-token')],
-      member: flags.text('name'),
-      hasPeers: hasPeers(flags),
-    });
+    const chosen = await chooseRestore(source, flags, { command: commandWithoutMoment(invocation) });
     const written = await writeDirectory(invocation, source, chosen);
     const { plan, bump, changes, users } = written;
     const { period, revision, snapshot } = plan;
@@ -56,8 +51,11 @@ async function writeDirectory({ flags }: Invocation, source: Source, chosen: Cho
     const { plan, bump } = written as WrittenRestore;
     const other = otherSnapshotOf(plan);
     // Members that were restored to different moments get different cluster ids, and so reject each other.
-    const member = await memberOf(` ${plan.snapshot.name} ${plan.revision} ${bump}${other ? ` ${other.name}` : ''}`);
-    return { member, bumpRevision: bump };
+    const marksCompacted = flags.isOn('mark-compacted');
+    const origin = [plan.snapshot.name, plan.revision, bump, other?.name, marksCompacted ? 'compacted' : undefined];
+    const member = await memberOf(` ${origin.filter((word) => word !== undefined).join(' ')}`);
+    const { clusterId, instance } = historyOfTimeline(plan.period.timeline);
+    return { member, bumpRevision: bump, marksCompacted, from: { clusterId, instance } };
   };
   const deps = { ...source, logger: silentLogger, metrics: noMetrics, sha256 };
   const onNewerData = (text: string) => source.note(`Warning: ${text}`);
@@ -75,16 +73,14 @@ function report({ flags }: Invocation, moment: Moment, { plan, users, bump, chan
     `Restored ${planText(plan, moment)} to ${flags.text('data-dir')}.`,
     `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of ${usersOrigin}, and ${changes} later changes.`,
   ];
-  if (bump > 0) lines.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
-  if (hasPeers(flags) && bump > bumpStep && !flags.isSet('bump-revision')) {
-    lines.push(
-      'This is above any earlier restore. A member of an earlier restore needs the flags that its first member has printed.',
-    );
-  }
+  const marksCompacted = flags.isOn('mark-compacted');
+  if (bump > 0) lines.push(...revisionNotes(revision + bump, marksCompacted, '--mark-compacted'));
   if (hasPeers(flags)) {
     const names = { snapshot: baseNameOf(snapshot), usersFrom: baseNameOf(users.snapshot) };
     const same = flagsOfMoment({ timeline: period.timeline.id, ...names, revision });
-    lines.push(`Restore the other members with: ${same} --bump-revision=${bump}`);
+    lines.push(
+      `Restore the other members with: ${same} --bump-revision=${bump}${marksCompacted ? ' --mark-compacted' : ''}`,
+    );
   }
   return `${lines.join('\n')}\n`;
 }

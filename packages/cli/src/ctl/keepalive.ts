@@ -1,7 +1,7 @@
 import { GrpcStatus, services } from '@quorate/api';
 import { type RefreshableTimer, setRefreshableTimer } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
-import { callPolicies, EtcdError } from '@quorate/client';
+import { type Client, callPolicies, EtcdError } from '@quorate/client';
 import { describeFailure } from './call-failure.ts';
 import { noTimeoutMs } from './connection-settings.ts';
 import type { Session } from './session.ts';
@@ -17,12 +17,14 @@ const defaultTimeoutMs = 20_000;
  */
 export class Keepalive {
   private readonly session: Session;
+  private readonly client: Client;
   private readonly onLost: (error: EtcdError) => void;
   private timer: RefreshableTimer | undefined;
   private messageCount = 0;
 
-  constructor(session: Session, onLost: (error: EtcdError) => void) {
+  constructor(session: Session, client: Client, onLost: (error: EtcdError) => void) {
     this.session = session;
+    this.client = client;
     this.onLost = onLost;
     const idleMs = session.flags.durationMs('keepalive-time');
     if (idleMs > 0) this.timer = setRefreshableTimer(nodeClock, idleMs, () => void this.probe());
@@ -40,7 +42,10 @@ export class Keepalive {
   }
 
   private async probe(): Promise<void> {
-    const { client, flags } = this.session;
+    const {
+      client,
+      session: { flags },
+    } = this;
     const countBefore = this.messageCount;
     const givenMs = Math.ceil(flags.durationMs('keepalive-timeout'));
     const timeoutMs = givenMs > 0 ? Math.min(givenMs, noTimeoutMs) : defaultTimeoutMs;

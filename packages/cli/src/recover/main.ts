@@ -38,6 +38,11 @@ const flags = [
     'other data directories to show beside that of the member; here and in --keep, DATA-DIR+WAL-DIR names a separate log',
   ),
   flag('replace', 'bool', 'lets the member rejoin its cluster although its files seem usable'),
+  flag(
+    'stop-former-members',
+    'bool',
+    'confirms that the new cluster replaces the former cluster although this member has a new address, so that the former members stop when they return',
+  ),
   flag('salvage', 'bool', 'salvages the files although they seem usable; the next two flags imply it'),
   flag(
     'combine',

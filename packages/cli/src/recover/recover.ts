@@ -24,7 +24,6 @@ import { checkKeptFile } from './check-kept-file.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
 import { choiceLines, repeatCommand } from './repeat-command.ts';
-import type { OpenBackup } from './with-backup.ts';
 
 /** A member that has just been started needs some seconds until it responds and is a voter. */
 const patienceMs = 15_000;
@@ -43,6 +42,7 @@ export async function recover(invocation: Invocation): Promise<void> {
     replaces: flags.isOn('replace'),
     isDryRun: flags.isOn('dry-run'),
     isWithoutBackup: flags.isOn('without-backup'),
+    stopsFormerMembers: flags.isOn('stop-former-members'),
     salvages: flags.isOn('salvage'),
     combined: flags
       .list('combine')
@@ -74,19 +74,14 @@ export async function recover(invocation: Invocation): Promise<void> {
   await withBackup(invocation, { location, isChosen: keep?.kind === 'backup' }, (backup) => {
     // Even a backup whose writes are unwanted shows which revisions clients have seen.
     const used = { backup: options.isWithoutBackup ? undefined : backup, savedRevision: backup.highestRevision };
-    return run(invocation, config, { ...options, ...used, serviceUser }, backup.record);
+    return run(invocation, config, { ...options, ...used, serviceUser });
   });
 }
 
 const say = ({ program }: Invocation, ...lines: readonly string[]): void =>
   void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);
 
-async function run(
-  invocation: Invocation,
-  config: MemberConfig,
-  options: MemberRecoveryOptions,
-  record?: OpenBackup['record'],
-): Promise<void> {
+async function run(invocation: Invocation, config: MemberConfig, options: MemberRecoveryOptions): Promise<void> {
   const cleanup = new CleanupStack();
   const deps = { logger: silentLogger, withMembership: withMembership(invocation, config) };
   await withExitCodes(async () => {
@@ -103,7 +98,6 @@ async function run(
     await recovery.checkSpace(verdict);
     if (options.isDryRun === true) return say(invocation, 'Nothing was changed, because of --dry-run.');
     if (!invocation.flags.isOn('yes')) await confirm(invocation, recovery, verdict);
-    if (verdict.revision) await record?.(verdict.revision);
     writeSummary(invocation, findings, true);
     const { aside, report } = await recovery.carryOut(findings, verdict);
     const reportLines =

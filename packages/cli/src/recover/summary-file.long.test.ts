@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryDir, run, scratchDir } from '@quorate/harness';
-import { clockRevision } from '@quorate/recovery';
+import { chooseRevision } from '@quorate/recovery';
 import { reusablePorts } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
 
@@ -21,7 +21,7 @@ test('--summary-file describes the files from before the plan, and tells whether
     const { state, owner, voters, revision, hasBegun } = JSON.parse(readFileSync(file, 'utf8'));
     return [state, owner, voters, revision, hasBegun];
   }
-  const leastRevision = clockRevision(Date.now(), 0);
+  const leastRevision = chooseRevision(Date.now(), 0);
   const copy = `--data-dir=${join(folder, 'copy')}`;
   const keep = `--keep=${join(dataDir, 'member', 'snap', 'db')}`;
   assert.deepEqual(await summarize(copy, keep, '--yes'), ['empty', undefined, [], 0, true]);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { startBackup } from '@quorate/backup';
 import { repositoryDir, run, scratchDir } from '@quorate/harness';
-import { clockRevision } from '@quorate/recovery';
+import { chooseRevision } from '@quorate/recovery';
 import { reusablePorts } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
 
@@ -53,7 +53,7 @@ test('one command restores a revision, and only a plan that runs is recorded in 
   const flags = [`--keep=${backup}`, '--revision=3'];
   assert.match(await recover([...flags, '--dry-run']), /Plan: restore revision 3 of .*exit 0$/s);
   assert.equal(existsSync(join(backup, 'restores')), false);
-  const least = clockRevision(Date.now(), 0);
+  const least = chooseRevision(Date.now(), 0);
   assert.match(await recover(flags, 'y\n'), /Done\..*exit 0$/s);
   const { value, revision } = await read();
   assert.deepEqual([value, revision >= least], ['three', true]);
@@ -63,7 +63,7 @@ test('one command restores a revision, and only a plan that runs is recorded in 
 test('the revision also comes from the clock if the backup cannot record the recovery', async () => {
   const { backup, recover, read } = await prepare();
   symlinkSync(join(backup, 'missing', 'folder'), join(backup, 'restores'));
-  const least = clockRevision(Date.now(), 0);
+  const least = chooseRevision(Date.now(), 0);
   assert.match(await recover([`--backup=${backup}`, '--yes']), /cannot be recorded.*exit 0$/s);
   const { value, revision } = await read();
   assert.deepEqual([value, revision >= least], ['four', true]);

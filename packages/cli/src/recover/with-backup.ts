@@ -1,16 +1,13 @@
 import {
-  bumpStep,
+  highestRevisionOf,
   loadRestores,
   loadTimelines,
-  recordRestore,
-  restoreOf,
   Succession,
-  spanOf,
   withPlan,
   writeDatabase,
 } from '@quorate/backup/parts';
-import { hasCode, messageOf } from '@quorate/base';
-import { type BackupMoment, clockRevision, revisionGap } from '@quorate/recovery';
+import { hasCode } from '@quorate/base';
+import type { BackupMoment } from '@quorate/recovery';
 import type { ContinuousBackup } from 'quorate/parts';
 import { chooseRestore } from '../backup/choose-restore.ts';
 import { momentFlags } from '../backup/moment-flags.ts';
@@ -19,11 +16,9 @@ import { ExitError, type Invocation } from '../command-line/command.ts';
 import { repeatCommand } from './repeat-command.ts';
 
 /** A continuous backup, as a recovery uses it. */
-export interface OpenBackup extends ContinuousBackup {
+interface OpenBackup extends ContinuousBackup {
   /** Clients may have seen this revision. */
   readonly highestRevision: number;
-  /** Records the first revision of the new cluster, so that a later restore knows that cluster. */
-  record(revision: number): Promise<void>;
 }
 
 /** @param isChosen the operator wants the data of the backup, whatever the member has */
@@ -35,7 +30,7 @@ export function withBackup(
   const open = async (source: Source) =>
     use({
       name: location,
-      highestRevision: await readHighestRevision(source),
+      highestRevision: highestRevisionOf(await loadTimelines(source, undefined), await loadRestores(source.store)),
       write: (path, isCompared) =>
         writeMoment(invocation, source, path, isCompared).catch((error: unknown) => {
           if (isChosen || !(error instanceof ExitError) || !hasCode(error.cause, 'backup/choice')) throw error;
@@ -43,28 +38,17 @@ export function withBackup(
           throw new ExitError(error.exitCode, `${error.message}\n\n${other}`, { cause: error.cause });
         }),
       writeRevision: (timeline, revision, path) => writeRevision(source, timeline, revision, path),
-      record: (revision) => record(source, revision),
     });
   return withSource(invocation, open, location);
 }
 
 /**
- * Returns the revision to which the plan adds `revisionGap`. The sum comes from the clock, because an earlier restore
- * may have left no record.
- */
-async function readHighestRevision(source: Source): Promise<number> {
-  const saved = (await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision);
-  const restored = (await loadRestores(source.store).catch(() => [])).map(({ revision, bump }) => revision + bump);
-  return clockRevision(source.clock.wallMs(), Math.max(0, ...saved, ...restored)) - revisionGap;
-}
-
-/**
- * Returns the latest timeline if a restore or a recovery has begun it, also without a record. No cluster that has
- * started empty has such revisions, so the earlier histories were given up on purpose.
+ * Returns the latest timeline if a restore or a recovery has begun its history, also from a snapshot file. The earlier
+ * histories were then given up on purpose.
  */
 async function findRestoredTimeline(source: Source): Promise<string | undefined> {
   const [only, rival] = new Succession(await loadTimelines(source, undefined)).latest;
-  return only !== undefined && rival === undefined && spanOf(only).firstRevision >= bumpStep ? only.id : undefined;
+  return rival === undefined && only?.manifest.descent?.length ? only.id : undefined;
 }
 
 async function writeMoment(
@@ -76,9 +60,8 @@ async function writeMoment(
   const { flags } = invocation;
   const restored = isCompared && !flags.isSet('timeline') ? await findRestoredTimeline(source) : undefined;
   if (restored !== undefined) flags.set('timeline', restored);
-  const omitted = momentFlags.map(({ name }) => name);
-  const caller = { command: repeatCommand(invocation, [], omitted), cluster: [], member: '', isTentative: true };
-  const chosen = await chooseRestore(source, flags, caller);
+  const command = repeatCommand(invocation, [], ['yes', ...momentFlags.map(({ name }) => name)]);
+  const chosen = await chooseRestore(source, flags, { command, confirmFlag: flags.isOn('yes') ? '--yes' : undefined });
   const { plan } = await chosen.write(path);
   const { id, clusterId, manifest } = plan.period.timeline;
   return {
@@ -100,14 +83,5 @@ async function writeRevision(source: Source, timeline: string, revision: number,
     throw error;
   } finally {
     source.endProgress();
-  }
-}
-
-async function record({ store, note }: Source, revision: number): Promise<void> {
-  try {
-    // No other member is restored with this one, so only the sum of the revision and the bump matters.
-    await recordRestore(store, { ...restoreOf('', 1, [], ''), bump: revision - 1 });
-  } catch (error) {
-    note(`The recovery cannot be recorded in the backup: ${messageOf(error)}`);
   }
 }

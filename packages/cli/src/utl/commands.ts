@@ -37,12 +37,12 @@ const restoreFlags: readonly Flag[] = [
   flag(
     'bump-revision',
     'uint',
-    'a number to add to the revision; by default the revision is raised far enough for clients to read all keys again; an explicit 0 keeps the revision and the history',
+    'a number to add to the revision; by default the new revision is above all earlier revisions; an explicit 0 keeps the revision',
   ),
   flag(
     'mark-compacted',
     'bool',
-    'mark the new revision as compacted, so that old watches end; required with --bump-revision',
+    'mark the new revision as compacted, so that all old watches end; members that run etcd need this flag; etcdutl requires it with --bump-revision',
   ),
 ];
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { isAbsolute, relative, sep } from 'node:path';
 import type { Clock, Logger } from '@quorate/base';
 import { sharedResolver } from '@quorate/base/node';
+import { jumpText } from '@quorate/recovery';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
 import { parseMemberUrl } from '@quorate/text-formats';
 import { describeNewCluster, type NewMember, parseInitialCluster } from 'quorate/parts';
@@ -21,6 +22,14 @@ function spellBelow(dataDir: string, path: string): string {
 
 export const hasPeers = (flags: FlagValues): boolean =>
   new Set(flags.list('initial-cluster').map((member) => member.split('=')[0])).size > 1;
+
+/** Tells what the clients of a restored member get, and which flags a member that runs etcd needs. */
+export const revisionNotes = (revision: number, marksCompacted: boolean, etcdFlags: string): string[] => [
+  jumpText(revision, marksCompacted),
+  ...(marksCompacted
+    ? []
+    : [`etcd cannot tell its clients that. If a member runs etcd, restore all members with ${etcdFlags}.`]),
+];
 
 /** Reads the flags that describe the new cluster. */
 export async function newMemberOf(

@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { hasCode, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom, sha256 } from '@quorate/base/node';
 import {
-  clockRevision,
+  chooseRevision,
   findOwnLog,
   type NewMemberDeps,
   type OwnLog,
@@ -16,15 +16,18 @@ import { Progress } from '../command-line/progress.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
-import { hasPeers, layoutOfFlags, newMemberOf } from './new-member-flags.ts';
+import { hasPeers, layoutOfFlags, newMemberOf, revisionNotes } from './new-member-flags.ts';
 import { verifyRestored, wantsVerification } from './verify-restored.ts';
+
+/** Under the names of etcd's tools, the command must pass etcd's tests. */
+const isOwnName = ({ path }: Invocation): boolean => path.startsWith('quorate ');
 
 /** Creates the data directory of a member of a new cluster with the content of a snapshot. */
 export async function snapshotRestore(invocation: Invocation): Promise<void> {
   const { program, flags } = invocation;
   const source = onlyArgument(invocation, 'snapshot restore requires exactly one argument');
   const bump = flags.integer('bump-revision');
-  if (bump > 0 !== flags.isOn('mark-compacted')) {
+  if (!isOwnName(invocation) && bump > 0 !== flags.isOn('mark-compacted')) {
     throw badArguments('--mark-compacted required if --revision-bump > 0', { reason: 'utl/bump' });
   }
   const log = consoleLog(program, 'restore');
@@ -48,13 +51,9 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
     const ownLog = skipsHashCheck ? await findOwnLog(deps, await realpath(source).catch(() => source)) : undefined;
     let notes: readonly string[] = [];
     const settleCluster = async (path: string) => {
-      const settled = await settle(deps, invocation, path, ownLog);
-      notes = settled.notes;
-      return {
-        member: await newMemberOf(flags, clock, logger, settled.origin),
-        bumpRevision: settled.bump,
-        marksCompacted: flags.isOn('mark-compacted'),
-      };
+      const { origin, notes: settledNotes, ...mark } = await settle(deps, invocation, path, ownLog);
+      notes = settledNotes;
+      return { member: await newMemberOf(flags, clock, logger, origin), ...mark };
     };
     try {
       await restoreSnapshot(deps, {
@@ -89,28 +88,31 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
  */
 async function settle(deps: NewMemberDeps, invocation: Invocation, path: string, ownLog: OwnLog | undefined) {
   const { flags } = invocation;
-  const lastIndex = ownLog?.hasLaterWrites === true ? await applyLogToCopy(deps, ownLog, path) : undefined;
-  const notes = lastIndex === undefined ? [] : ['The last writes come from the write-ahead log beside the database.'];
-  const givenBump =
-    flags.isSet('bump-revision') || flags.isSet('mark-compacted') ? flags.integer('bump-revision') : undefined;
-  // With a given bump, the ids are those of etcd's tool, which may restore the other members.
-  if (givenBump !== undefined && lastIndex === undefined) return { bump: givenBump, origin: '', notes };
+  const log = ownLog?.hasLaterWrites === true ? await applyLogToCopy(deps, ownLog, path) : undefined;
+  const notes = log === undefined ? [] : ['The last writes come from the write-ahead log beside the database.'];
+  const marksCompacted = flags.isOn('mark-compacted');
+  const mark = { marksCompacted, from: { fromRevision: log?.committedRevision } };
+  const isGiven = flags.isSet('bump-revision') || (flags.isSet('mark-compacted') && !isOwnName(invocation));
+  const givenBump = isGiven ? flags.integer('bump-revision') : undefined;
+  // With flags that etcd's tool accepts, the ids are those of that tool, which may restore the other members.
+  if (givenBump !== undefined && givenBump > 0 === marksCompacted && log === undefined)
+    return { ...mark, bumpRevision: givenBump, origin: '', notes };
   const revision = await readLastRevision(deps, path);
-  const clockBump = clockRevision(deps.clock.wallMs(), revision) - revision;
+  const chosenBump = chooseRevision(deps.clock.wallMs(), revision) - revision;
   // The members of a cluster are restored at different times, and have only the file in common.
-  const bump = givenBump ?? (hasPeers(flags) ? revisionGap : clockBump);
-  if (givenBump === undefined) {
-    notes.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
-    const safeFlags = `--bump-revision=${Math.max(clockBump, 2 * revisionGap)} --mark-compacted`;
-    // etcd's tests restore several members without these flags.
-    if (hasPeers(flags) && invocation.path.startsWith('quorate '))
-      throw badArguments(
-        `all members need the same new revision, above that of any earlier restore. Nothing is restored. Add these flags here and for each other member:\n  ${safeFlags}`,
-      );
-    if (hasPeers(flags))
-      notes.push(
-        `If clients have used a cluster that was restored after this snapshot was saved, restore all members with ${safeFlags} instead.`,
-      );
-  }
-  return { bump, origin: hasPeers(flags) ? ` ${revision} ${bump} ${lastIndex ?? ''}` : '', notes };
+  const lacksBump = givenBump === undefined && hasPeers(flags);
+  if (lacksBump && isOwnName(invocation))
+    throw badArguments(
+      `all members need the same new revision, above that of any earlier restore. Nothing is restored. Add this flag here and for each other member, and also --mark-compacted if a member runs etcd:\n  --bump-revision=${chosenBump}`,
+    );
+  // etcd's tests restore several members without a bump.
+  const bumpRevision = givenBump ?? (lacksBump ? revisionGap : chosenBump);
+  const etcdFlags = `--bump-revision=${givenBump ?? chosenBump} --mark-compacted`;
+  if (bumpRevision > 0) notes.push(...revisionNotes(revision + bumpRevision, marksCompacted, etcdFlags));
+  if (lacksBump)
+    notes.push(
+      'You also need these flags if clients have used a cluster that was restored after this snapshot was saved.',
+    );
+  const origin = ` ${revision} ${bumpRevision} ${log?.lastIndex ?? ''}${marksCompacted ? ' compacted' : ''}`;
+  return { ...mark, bumpRevision, origin: hasPeers(flags) ? origin : '', notes };
 }

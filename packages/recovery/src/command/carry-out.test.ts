@@ -22,8 +22,8 @@ const join = { clusterId: 7n, peerUrls: ['http://m2:2380'] };
 async function run(disk: MemoryDisk, work: Work, more: Partial<Plan> = {}, refuses = false) {
   const calls: string[] = [];
   const steps: RecoverySteps = {
-    force: async (urls, revision) => void calls.push(`force ${urls} ${revision}`),
-    beginCluster: async (bump) => void calls.push(`begin ${bump}`),
+    force: async ({ peerUrls: urls, revision }) => void calls.push(`force ${urls} ${revision}`),
+    beginCluster: async ({ revisionBump: bump }) => void calls.push(`begin ${bump}`),
     withMembership: ({ clusterId, clientUrls }, use) =>
       use({
         remove: async (id) => void calls.push(`remove ${id} from ${clusterId} at ${clientUrls}`),

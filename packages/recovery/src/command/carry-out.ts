@@ -4,7 +4,7 @@ import { copyFile, type DataDirectoryLayout, instanceFileName, touchDirectory } 
 import { salvageReportPath, unfinishedCopyIn } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { finishMove } from '../directory/journaled-move.ts';
-import { type Progress, RecoveryFile, type Seat, type Work } from '../directory/recovery-file.ts';
+import { type Progress, RecoveryFile, type RestoreWork, type Seat, type Work } from '../directory/recovery-file.ts';
 import { RepairHistory } from '../directory/repair-history.ts';
 import { removeStagings } from '../directory/salvage-files.ts';
 import {
@@ -31,10 +31,10 @@ export interface RecoverySteps {
     cluster: { readonly clusterId: bigint; readonly clientUrls: readonly string[] },
     use: (membership: Membership) => Promise<void>,
   ) => Promise<void>;
-  /** Removes all other members from the files in the directory. The member gets the URLs and the revision, if any. */
-  force(peerUrls: readonly string[] | undefined, revision: number | undefined): Promise<void>;
+  /** Removes all other members from the files in the directory. */
+  force(work: Extract<Work, { kind: 'continue' }>): Promise<void>;
   /** Makes the database in the directory that of a new cluster of this member, and writes its log. */
-  beginCluster(revisionBump: number): Promise<void>;
+  beginCluster(work: RestoreWork): Promise<void>;
 }
 
 /** The paths that a recovery has left for the operator. */
@@ -152,14 +152,14 @@ async function install(
   await touchDirectory(disk, layout.snap, 'member');
   if (work.kind === 'restore') {
     await copyWhole(disk, (source as DataDirectoryLayout).database, layout.snap, 'db');
-    return deps.beginCluster(work.revisionBump);
+    return deps.beginCluster(work);
   }
   if (source !== undefined) await copyMember(disk, source, layout, work.rebuilds);
   // The operator has chosen these files, so earlier findings against them no longer count.
   const history = new RepairHistory(deps, layout);
   const { damage, isMoving } = await history.load();
   if (damage !== undefined || isMoving === true) await history.update({ damage: undefined, isMoving: undefined });
-  if (work.forces) await deps.force?.(work.peerUrls, work.revision);
+  if (work.forces) await deps.force?.(work);
 }
 
 /** The first segment and the database come last, so that an unfinished copy never looks like a usable directory. */

@@ -1,10 +1,10 @@
-import type { MemberInfo } from '@quorate/api';
+import { type ContentComparison, type Descent, type History, type MemberInfo, mayBeSameHistory } from '@quorate/api';
 import { type Damage, quorumOf } from '@quorate/base';
 import { hasServed, memberIdText } from '@quorate/state-machine';
-import type { DataDirectoryLayout, Instance } from '@quorate/storage';
+import { type DataDirectoryLayout, historyOfMember, type Instance } from '@quorate/storage';
 import type { Space } from '../directory/check-space.ts';
 import { type DirectoryState, hasLog } from '../directory/inspect-directory.ts';
-import type { Contents } from '../directory/read-contents.ts';
+import { type Contents, revisionOf } from '../directory/read-contents.ts';
 import type { RepairFindings } from '../plan/plan-repair.ts';
 import type { SalvageResult } from '../salvage/salvage.ts';
 
@@ -36,6 +36,7 @@ export interface RunningMember {
   readonly clusterId: bigint;
   readonly members: readonly MemberInfo[];
   readonly instance?: Instance | undefined;
+  readonly descent?: Descent | undefined;
   /** The member has just made a linearizable read. */
   readonly hasMajority: boolean;
   readonly revision?: number | undefined;
@@ -121,8 +122,14 @@ export interface Findings {
   readonly compared: readonly Copy[];
   /** The directories with files that were set aside earlier. */
   readonly earlierCopies: readonly string[];
-  /** Clients may have seen this revision, as those directories, the backup or the clock show. */
+  /** Clients may have seen this revision, as those directories or the backup show. */
   readonly earlierRevision: number;
+  /** The time of the examination. */
+  readonly wallMs: number;
+  /** The comparison of the own database with the chosen data. */
+  readonly ownContents?: ContentComparison | undefined;
+  /** The operator confirms that a new cluster replaces all the other members. */
+  readonly stopsFormerMembers?: boolean;
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
   readonly replaces: boolean;
@@ -176,11 +183,22 @@ export function nameAt({ own, others, names }: Findings, url: string): string {
 
 export const hasInstanceId = ({ instance }: RunningMember): boolean => instance?.id !== undefined;
 
-/** A member without an instance id, such as etcd, fits every cluster with its cluster id. */
-export function isSameCluster(one: RunningMember, other: RunningMember): boolean {
-  const ids = [one.instance?.id, other.instance?.id];
-  return one.clusterId === other.clusterId && (ids.includes(undefined) || ids[0] === ids[1]);
+export const historyOfCopy = ({ contents }: Copy): History =>
+  historyOfMember({
+    clusterId: contents.ids?.clusterId,
+    instance: contents.instance,
+    descent: contents.database?.descent,
+    revision: revisionOf(contents),
+  });
+
+export function historyOfSaved({ moment, copy }: SavedState): History {
+  const { clusterId, instanceId: instance, revision } = moment;
+  return { clusterId, instance, revision, descent: copy.contents.database?.descent };
 }
+
+/** A member that has not received the data yet lacks the descent, so only the ids count. */
+export const isSameCluster = (one: RunningMember, other: RunningMember): boolean =>
+  mayBeSameHistory(historyOfMember({ ...one, descent: undefined }), historyOfMember({ ...other, descent: undefined }));
 
 /** Returns the member with the newest list. */
 export const newestOf = (group: readonly RunningMember[]): RunningMember | undefined =>

@@ -18,7 +18,7 @@ function textOf(...[own, others = [], more]: Given): string {
   if (verdict.kind !== 'plan')
     return `${verdict.kind === 'refused' && verdict.mayPass ? 'for now ' : ''}${verdict.text}`;
   const { work, heals, leavesFiles, replacement: seat } = verdict;
-  const { kind, join: _, ...fields }: Record<string, unknown> = { ...work, heals, leavesFiles };
+  const { kind, join: _, beginning: _beginning, ...fields }: Record<string, unknown> = { ...work, heals, leavesFiles };
   const role = seat && {
     removes: seat.removedId,
     becomes: seat.added?.id,
@@ -140,7 +140,7 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   [
     'names no loss for a member with an older log',
     [copy(), [running(2, { last: { index: 9, term: 2 } })]],
-    /the only one of the cluster \| The revision jumps [^|]*$/,
+    /the only one of the cluster \| The revision jumps [^|]*\| The new cluster replaces [^|]*\| m2 may run etcd[^|]*$/,
   ],
   [
     'starts no cluster beside another history that serves',

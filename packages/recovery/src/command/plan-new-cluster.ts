@@ -3,12 +3,13 @@ import { keepFlag } from '../directory/advice.ts';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import { revisionOf } from '../directory/read-contents.ts';
 import { noChecksumsText } from '../directory/salvage-files.ts';
-import { jumpText, revisionGap } from '../plan/revision-jump.ts';
+import { chooseRevision, jumpText } from '../restore/choose-revision.ts';
 import {
   areMajority,
   type Copy,
   type Findings,
   hasInstanceId,
+  historyOfSaved,
   isAlive,
   isAt,
   nameAt,
@@ -21,6 +22,7 @@ import {
   withData,
 } from './findings.ts';
 import { askForSource, newerBackupLines, readBackup } from './plan-backup.ts';
+import { planBeginning, sourceOf } from './plan-beginning.ts';
 import { planSalvage } from './plan-salvage.ts';
 import { askForChoice, backupText, needless, type Plan, refused, startText, type Verdict } from './verdict.ts';
 
@@ -38,7 +40,8 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const isMoved = self !== undefined && !isAt(self, ownUrls);
   const members = contents.members.length > 0 ? contents.members : (newestOf(related)?.members ?? []);
   // A log that lacks acknowledged entries could elect a leader that lacks them too.
-  const mayVote = copy === own && !findings.wantsSalvage && isIntact && !contents.mayLackEntries && !isMoved;
+  const isComplete = isIntact && !contents.mayLackEntries && contents.record?.successor === undefined;
+  const mayVote = copy === own && !findings.wantsSalvage && isComplete && !isMoved;
   // Other members have the write that is cut off this log. A single member would use its revision again.
   const losesCutWrite = own.healable !== undefined && contents.isLogCut === true && members.length === 1;
   const { backupName, saved } = findings;
@@ -94,12 +97,14 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     !contents.mayLackEntries &&
     contents.isLogCut !== true &&
     highestRevision(findings) <= (revisionOf(contents) ?? 0);
-  const revision = revisionGap + Math.max(highestRevision(findings), revisionOf(contents) ?? 0);
+  const revision = newRevision(findings, revisionOf(contents) ?? 0);
+  const { beginning, lines } = planBeginning(findings, sourceOf(copy));
   const work = {
     kind: 'continue',
     source,
     rebuilds,
     forces: true,
+    beginning,
     ...(isMoved && { peerUrls: advertisedUrls }),
     ...(!hasAllWrites && { revision }),
   } as const;
@@ -111,14 +116,14 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
     ...(copy !== own && own.contents.hasWrites ? [`Writes that only ${own.layout.root} has are lost.`] : []),
     ...(contents.isLogCut ? [cutLogText] : []),
-    ...(hasAllWrites ? [] : [jumpText(revision)]),
+    ...(hasAllWrites ? [] : [jumpText(revision, beginning.marksCompacted === true)]),
     ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),
+    ...lines,
   ];
   return asOnlyMember(findings, copy, {
     summary: `continue with ${files}`,
     losses,
     work,
-    revision: work.revision,
     space: source && copy.sizes,
   });
 }
@@ -163,6 +168,9 @@ const highestRevision = ({ own, compared, others, earlierRevision }: Findings): 
     ...withData(others).map(({ revision }) => revision ?? 0),
   );
 
+const newRevision = (findings: Findings, sourceRevision: number): number =>
+  chooseRevision(findings.wallMs, Math.max(highestRevision(findings), sourceRevision));
+
 /** Plans a new cluster with only the database of a copy. */
 export function planRestore(findings: Findings, copy: Copy): Verdict {
   const { layout, contents } = copy;
@@ -176,7 +184,8 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
     );
   if (database === undefined)
     return refused(`${layout.database} is no usable database: ${damage?.text ?? 'it is empty'}`);
-  const revisionBump = revisionGap + Math.max(0, highestRevision(findings) - database.revision);
+  const revision = newRevision(findings, Math.max(database.revision, database.compactRevision ?? 0));
+  const { beginning, lines } = planBeginning(findings, sourceOf(copy));
   const { choice } = findings;
   const losses = [
     ...(choice?.kind === 'snapshot' && choice.lacksChecksum === true
@@ -185,13 +194,12 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
     `Writes after revision ${database.revision} are lost.`,
     ...(damage?.place === 'log' ? ['If the log is only elsewhere, correct --wal-dir or its mount instead.'] : []),
     ...(damage !== undefined && database.hasChecksums === false ? [noChecksumsText] : []),
-    jumpText(database.revision + revisionBump),
-    ...secondClusterText(findings),
+    jumpText(revision, beginning.marksCompacted === true),
+    ...lines,
   ];
   const summary = `start a new cluster with the keys in ${layout.database}`;
-  const work = { kind: 'restore', source: layout, revisionBump } as const;
-  const revision = database.revision + revisionBump;
-  return asOnlyMember(findings, copy, { summary, losses, work, revision, space: { ...copy.sizes, logBytes: 0 } });
+  const work = { kind: 'restore', source: layout, revisionBump: revision - database.revision, beginning } as const;
+  return asOnlyMember(findings, copy, { summary, losses, work, space: { ...copy.sizes, logBytes: 0 } });
 }
 
 /** Plans a new cluster with a moment of the backup. `continued` is the copy whose writes that moment provably has. */
@@ -204,7 +212,8 @@ export function planBackupRestore(findings: Findings, continued: Copy | undefine
   const { database, damage } = copy.contents;
   if (database === undefined || damage !== undefined)
     return refused(`The backup gives no usable database: ${damage?.text ?? 'it is empty'}`);
-  const revision = revisionGap + Math.max(highestRevision(findings), moment.revision);
+  const revision = newRevision(findings, moment.revision);
+  const { beginning, lines } = planBeginning(findings, sourceOf(copy, historyOfSaved(saved)));
   const ownRevision = revisionOf(own.contents) ?? 0;
   const losses = [
     ...(continued === undefined ? [] : newerBackupLines(continued, saved)),
@@ -213,12 +222,12 @@ export function planBackupRestore(findings: Findings, continued: Copy | undefine
       ? [`Writes that only ${own.layout.root} has are lost. That directory is at revision ${ownRevision}.`]
       : []),
     'Leases get their full TTL again, and a lease without keys may be lost.',
-    jumpText(revision),
-    ...secondClusterText(findings),
+    jumpText(revision, beginning.marksCompacted === true),
+    ...lines,
   ];
   const summary = `restore revision ${moment.revision} of the backup in ${backupName}`;
-  const work = { kind: 'restore', source: copy.layout, revisionBump: revision - database.revision } as const;
-  return asOnlyMember(findings, copy, { summary, losses, work, revision, space: copy.sizes });
+  const work = { kind: 'restore', source: copy.layout, revisionBump: revision - database.revision, beginning } as const;
+  return asOnlyMember(findings, copy, { summary, losses, work, space: copy.sizes });
 }
 
 /** The new cluster would serve beside the running cluster, and clients would write to both. */
@@ -230,9 +239,6 @@ export function findServingCluster(findings: Findings): Verdict | undefined {
     `A cluster runs with a majority, so this plan would make a second cluster. Stop ${names} first. To join that cluster instead, use ${keepFlag(serving[0].url)}.`,
   );
 }
-
-const secondClusterText = ({ others }: Findings): string[] =>
-  others.length > 1 ? ['Members that start with their old files serve a second cluster, so keep them stopped.'] : [];
 
 /** Plans a new cluster with what is intact in a copy, in the member's directory or in another one. */
 export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
@@ -246,8 +252,13 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
     if (revision < moment.revision || moment.hasNewerUsers)
       return askForSource(findings, copy, moment, `The salvage cannot use the backup's ${unused}.`);
   }
-  const losses = [...plan.losses, ...secondClusterText(findings)];
-  if (outputPath === undefined) return asOnlyMember(findings, copy, { ...plan, losses });
+  const losses = [...plan.losses];
+  if (outputPath === undefined) {
+    const { beginning, lines } = planBeginning(findings, sourceOf(copy));
+    const from = { ...beginning.from, ...plan.work.beginning?.from };
+    const work = { ...plan.work, beginning: { ...beginning, from } };
+    return asOnlyMember(findings, copy, { ...plan, work, losses: [...losses, ...lines] });
+  }
   const summary = `write ${outputPath}, on which the member ${name} can ${plan.summary}`;
   const next = `Start Quorate, or an etcd that is not older than the data, with --data-dir=${shellWord(outputPath)}, and without --wal-dir.`;
   if (copy.contents.members.length > 1 || findings.names.size > 1)
@@ -261,7 +272,7 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
 export function asOnlyMember(
   findings: Findings,
   copy: Copy,
-  plan: Pick<Plan, 'summary' | 'losses' | 'work' | 'space' | 'revision'>,
+  plan: Pick<Plan, 'summary' | 'losses' | 'work' | 'space'>,
 ): Plan {
   const { own, others, advertisedUrls } = findings;
   const about = (members: readonly OtherMember[], text: (names: string, has: string) => string): string[] => {

@@ -99,6 +99,11 @@ function planWithoutChoice(findings: Findings): Verdict {
   const isDivided = related.some((one) => related.some((other) => !isSameCluster(one, other)));
   if (isDivided || (related.length < running.length && !isAlive(related)))
     return askForChoice(findings, 'There may be two histories, and only you know which one is right.');
+  if (contents.record?.successor !== undefined && !isAlive(related))
+    return askForChoice(
+      findings,
+      `The cluster at ${contents.record.successor.peerUrl} has replaced this member's cluster.`,
+    );
   if (isAlive(related) && findings.wantsSalvage === true)
     return refused('The cluster has a majority, so it needs no salvage. Repeat the command without the flags for one.');
   if (findings.replaces && !isAlive(related))

@@ -99,7 +99,7 @@ function isMemberOf(findings: Findings, group: readonly RunningMember[]): boolea
   const { state, contents } = own;
   if (distrustsFiles(findings, group)) return false;
   if (state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
-  if (group.some(({ objection }) => objection !== undefined)) return false;
+  if (contents.record?.successor !== undefined || group.some(({ objection }) => objection !== undefined)) return false;
   const lastIndex = contents.last?.index ?? Infinity;
   if (group.some(({ acknowledgedIndex = 0 }) => acknowledgedIndex > lastIndex)) return false;
   const id = state.kind === 'empty' ? state.join?.seat?.memberId : contents.ids?.memberId;

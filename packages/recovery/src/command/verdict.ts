@@ -23,8 +23,6 @@ export interface Plan {
   /** Tells the operator what to do afterwards. */
   readonly next: string;
   readonly work: Work;
-  /** A new cluster begins at this raised revision. */
-  readonly revision?: number | undefined;
   /** The free space that the new files need. */
   readonly space?: Space | undefined;
   /** The own files are healed first, as a start would heal them. */

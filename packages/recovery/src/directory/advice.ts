@@ -23,6 +23,10 @@ export const recoverAdvice = {
   lostMajority: `If a majority is lost for good, stop the member with the newest data, and run ${command()}${withUsualFlags}`,
   /** The member gives up its data and joins the member that has responded at this URL. */
   rejoin: (url: string): string => run(url),
+  /** The member has stopped, and joins the member at this URL. */
+  join: (url: string): string => `run ${command(url)}${withUsualFlags}`,
+  /** The member has stopped, and its directory replaces the data of the running cluster. */
+  takeOver: (path: string): string => `stop all members of that cluster, and run ${command(path)}${withUsualFlags}`,
   compare,
   /** Another member joins this one. Its data is unknown, so the command does not choose. */
   addOthers: `To add another member, ${run(undefined, 'that member')}: it compares both histories, and you choose one.`,

@@ -71,7 +71,8 @@ test('the contents describe the database, the log, and the members after the ent
   });
   await saveInstance(deps, { origin: 'founded' });
   await new RepairHistory(deps, layout).update({ peerUrls: ['http://old:2380'] });
-  const { database, samples, ...rest } = await readContents(deps, layout);
+  const { database, samples, record, ...rest } = await readContents(deps, layout);
+  assert.deepEqual(record?.confirmedIds, []);
   assert.deepEqual(rest, {
     ids: { clusterId: 7n, memberId: 1n },
     instance: { origin: 'founded' },

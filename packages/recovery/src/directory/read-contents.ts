@@ -9,6 +9,7 @@ import {
   databaseName,
   hasMemberData,
   type Instance,
+  type InstanceRecord,
   type LogOutline,
   type OutlineOptions,
   outlineLog,
@@ -39,6 +40,7 @@ export interface NewestKeys {
 export interface Contents {
   readonly ids?: { readonly clusterId: bigint; readonly memberId: bigint } | undefined;
   readonly instance: Instance;
+  readonly record?: Pick<InstanceRecord, 'confirmedIds' | 'replaced' | 'successor'> | undefined;
   readonly database?: DatabaseOverview | undefined;
   readonly newest?: NewestKeys | undefined;
   /** The last entry of an intact log. */
@@ -55,7 +57,7 @@ export interface Contents {
   /** The log ends within a write, or a start has cut off such an end. That write may have been acknowledged. */
   readonly isLogCut?: boolean;
   readonly members: readonly MemberInfo[];
-  /** The peer URLs that the members or the autopilot's record name. */
+  /** The peer URLs that the members or the records of the directory name. */
   readonly peerUrls: readonly string[];
   /** No member can start with these files. */
   readonly damage?: Damage | undefined;
@@ -63,6 +65,10 @@ export interface Contents {
 
 /** Returns the revision of the files, with the entries that the database lacks. */
 export const revisionOf = ({ newest, database }: Contents): number | undefined => (newest ?? database)?.revision;
+
+/** The only voter commits each entry of its log. Other members cannot know whether the end of the log is committed. */
+export const knownCommitIndex = ({ members, committedIndex }: Contents): number =>
+  members.filter(({ isLearner }) => !isLearner).length === 1 ? Infinity : committedIndex;
 
 /**
  * Reads and checks all that a start would read. It changes nothing.
@@ -115,13 +121,13 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const members = later.reduce((list, entry) => membersAfter(list, entry, committedIndex), database?.members ?? []);
   const { kind: status } = await new LogStatusFile(disk, layout).load();
   const repairs = await new RepairHistory(deps, layout).load();
+  // The record may be left from the log of another member.
+  const own = record?.clusterId === ids?.clusterId && record?.memberId === ids?.memberId ? record : undefined;
+  const successorUrls = own?.successor === undefined ? [] : [own.successor.peerUrl];
   return {
     ids,
-    // The record may be left from the log of another member.
-    instance:
-      record && record.clusterId === ids?.clusterId && record.memberId === ids.memberId
-        ? record.instance
-        : unknownInstance,
+    instance: own?.instance ?? unknownInstance,
+    record: own,
     database,
     last: isLogUsable ? intactLog.last : undefined,
     committedIndex,
@@ -131,7 +137,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
     mayLackEntries: status === 'lost' || status === 'recovering' || status === 'stale',
     isLogCut: isTorn || (hasLog && (await isLogMarkedCut(disk, layout.wal))),
     members,
-    peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls],
+    peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls, ...successorUrls],
     damage: damages.find(({ kind }) => kind !== 'unusable') ?? damages[0],
   };
 }

@@ -1,7 +1,8 @@
 import { decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
 import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { memberIdText } from '@quorate/state-machine';
-import { type DataDirectoryLayout, type Instance, writeFileDurably } from '@quorate/storage';
+import { type DataDirectoryLayout, type Instance, type Replaced, writeFileDurably } from '@quorate/storage';
+import type { RestoreRecord } from '../restore/record-restore.ts';
 import { journalPath } from './file-names.ts';
 import { RepairHistory } from './repair-history.ts';
 
@@ -22,6 +23,11 @@ export interface Join {
   readonly seat?: Seat | undefined;
 }
 
+/** What a new cluster records about the clusters before it. */
+export interface Beginning extends Omit<RestoreRecord, 'revision'> {
+  readonly replaced?: Replaced | undefined;
+}
+
 /** What a recovery does to the directory. A `source` has the paths from before the own files were set aside. */
 export type Work =
   | { readonly kind: 'rejoin'; readonly join: Join }
@@ -37,15 +43,19 @@ export type Work =
       readonly peerUrls?: readonly string[];
       /** Writes may be lost, so the forced member continues at this revision. */
       readonly revision?: number;
+      readonly beginning?: Beginning;
     }
   /** A new cluster begins with the database of a directory, or with a saved snapshot. */
   | {
       readonly kind: 'restore';
       readonly source: DataDirectoryLayout;
       readonly revisionBump: number;
+      readonly beginning?: Beginning;
       /** The source is the result of a salvage, with a report. */
       readonly isSalvage?: boolean;
     };
+
+export type RestoreWork = Extract<Work, { kind: 'restore' }>;
 
 /** The autopilot sets the files aside, so that the leader can send new ones. `join` was in the journal before. */
 export interface ReplaceWork {
@@ -74,8 +84,8 @@ export type RecoveryRecord =
 const idKeys = ['clusterId', 'memberId'];
 
 /**
- * Stores the journal of all repairs that move directories: one line of JSON, with hexadecimal ids and etcd's member
- * list in a text.
+ * Stores the journal of all repairs that move directories: one line of JSON, with hexadecimal ids. etcd's member
+ * list and the beginning are JSON within a text.
  */
 export class RecoveryFile {
   private readonly disk: Disk;
@@ -103,6 +113,7 @@ export class RecoveryFile {
     try {
       const record = JSON.parse(text, (key, value) => {
         if (key === 'members') return decodeMembers(utf8ToBytes(value));
+        if (key === 'beginning') return JSON.parse(value);
         return idKeys.includes(key) ? BigInt(`0x${value}`) : value;
       });
       const isJoining = record.kind === 'joining' && Array.isArray(record.peerUrls);
@@ -117,6 +128,7 @@ export class RecoveryFile {
   save(record: RecoveryRecord): Promise<void> {
     const text = JSON.stringify(record, (key, value) => {
       if (key === 'members') return membersJson(value);
+      if (key === 'beginning') return JSON.stringify(value);
       return idKeys.includes(key) ? memberIdText(value) : value;
     });
     return writeFileDurably(this.disk, this.path, utf8ToBytes(`${text}\n`));

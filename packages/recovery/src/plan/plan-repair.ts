@@ -2,10 +2,10 @@ import type { Damage } from '@quorate/base';
 import type { InstanceRecord } from '@quorate/storage';
 import type { Space } from '../directory/check-space.ts';
 import type { Contents } from '../directory/read-contents.ts';
-import type { Work } from '../directory/recovery-file.ts';
+import type { RestoreWork } from '../directory/recovery-file.ts';
 import type { DamagedPlace } from '../healing/plan-healing.ts';
+import { chooseRevision, jumpText } from '../restore/choose-revision.ts';
 import type { SalvageResult } from '../salvage/salvage.ts';
-import { jumpText, revisionGap } from './revision-jump.ts';
 
 /** What a caller may do. Every caller may make a repair that loses no write. */
 export interface Permissions {
@@ -51,6 +51,7 @@ export interface SalvageTrial {
   readonly record?: InstanceRecord | undefined;
   /** The highest revision in other files and at other members. */
   readonly otherRevision: number;
+  readonly wallMs: number;
 }
 
 interface Costs {
@@ -61,7 +62,7 @@ interface Costs {
 export type RepairPlan =
   | ({ readonly kind: 'heal' } & Costs)
   | ({ readonly kind: 'replace' } & Costs)
-  | ({ readonly kind: 'salvage'; readonly work: Work } & Costs)
+  | ({ readonly kind: 'salvage'; readonly work: RestoreWork } & Costs)
   /** The files stay as they are. */
   | { readonly kind: 'give-up'; readonly reason: string };
 
@@ -117,16 +118,18 @@ function planSalvage(findings: RepairFindings, may: Permissions): RepairPlan | T
   if (result.keys === 0) return giveUp('no key is intact');
   const objection = isUnattended ? objectToResult(salvage, may) : undefined;
   if (objection !== undefined) return giveUp(objection);
-  const revision = revisionGap + Math.max(result.highestRevision, salvage.otherRevision);
+  const revision = chooseRevision(salvage.wallMs, Math.max(result.highestRevision, salvage.otherRevision));
   return {
     kind: 'salvage',
-    losses: [...result.losses, jumpText(revision)],
+    losses: [...result.losses, jumpText(revision, true)],
     // The trial writes the database, and the work copies it.
     space: spaceFor(2 * result.databaseBytes),
     work: {
       kind: 'restore',
       source: result.layout,
       revisionBump: revision - result.lastRecordRevision,
+      // Any write may be among the lost writes.
+      ...(result.losesWrites && { beginning: { from: { fromRevision: 0 } } }),
       isSalvage: true,
     },
   };

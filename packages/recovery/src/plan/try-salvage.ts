@@ -16,7 +16,7 @@ export async function trySalvage(
 ): Promise<SalvageTrial> {
   const result = await salvage(deps, config, [{ kind: 'directory', layout }], staged);
   const record = await readInstanceRecord(new TolerantDisk(deps.disk), layout);
-  return { result, record, otherRevision: await readEarlierRevision(deps, layout) };
+  return { result, record, otherRevision: await readEarlierRevision(deps, layout), wallMs: deps.clock.wallMs() };
 }
 
 /** Returns the highest revision in the files that were set aside, and of the restore that has begun a separate log. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyFile, layoutOf, unknownInstance, writeInstanceRecord } from '@quorate/storage';
-import { clockRevision, revisionGap } from '../plan/revision-jump.ts';
 import { putOf } from '../salvage/testing/story.ts';
 import {
   config,
@@ -13,6 +12,7 @@ import {
   requestEntry,
   stateIn,
 } from '../testing/member-files.ts';
+import { chooseRevision, revisionGap } from './choose-revision.ts';
 import { applyOwnLog, findOwnLog } from './own-log.ts';
 
 /** The database has the keys k02 and k03, and only the log has the other keys. */
@@ -33,7 +33,10 @@ test('a copy of a database gets the writes of the log beside it, and the origina
   await deps.disk.makeDirectory(copy.snap);
   await copyFile(deps.disk, layout.database, copy.database);
   assert.equal(await findOwnLog(deps, copy.database), undefined);
-  assert.deepEqual([log.hasLaterWrites, await applyOwnLog(deps, config, log, copy.database)], [true, 5]);
+  assert.deepEqual(
+    [log.hasLaterWrites, await applyOwnLog(deps, config, log, copy.database)],
+    [true, { lastIndex: 5, committedRevision: 5 }],
+  );
   assert.deepEqual([await deps.disk.list(copy.snap), await deps.disk.readFile(layout.database)], [['db'], before]);
   await deps.disk.removeAll(layout.snap);
   await deps.disk.rename(copy.snap, layout.snap);
@@ -55,7 +58,7 @@ test('a database whose log is damaged or lies elsewhere is rejected', async () =
 
 test('the revision of the clock grows with the time, and is above the known revisions with any clock', () => {
   const nowMs = Date.UTC(2027, 0, 1);
-  const first = clockRevision(nowMs, 5);
-  assert.equal(clockRevision(nowMs + 1000, first + 5), first + 100_000);
-  assert.deepEqual([clockRevision(0, 5), clockRevision(nowMs - 1, first)], [revisionGap + 5, first + revisionGap]);
+  const first = chooseRevision(nowMs, 5);
+  assert.equal(chooseRevision(nowMs + 1000, first + 5), first + 100_000);
+  assert.deepEqual([chooseRevision(0, 5), chooseRevision(nowMs - 1, first)], [revisionGap + 5, first + revisionGap]);
 });

@@ -2,6 +2,7 @@ import { CleanupStack, CodedError, noMetrics, parentOf, silentLogger } from '@qu
 import { checksumPathOf } from '@quorate/bbolt';
 import {
   type DataDirectoryLayout,
+  type Entry,
   hasDigest,
   hasMemberData,
   layoutOf,
@@ -13,7 +14,7 @@ import { shellWord } from '@quorate/text-formats';
 import { sizeOf } from '../directory/check-space.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { describeLog } from '../directory/log-overview.ts';
-import { readContents } from '../directory/read-contents.ts';
+import { knownCommitIndex, readContents } from '../directory/read-contents.ts';
 import { findCopy } from '../directory/set-aside.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
@@ -24,6 +25,8 @@ export interface OwnLog {
   readonly layout: DataDirectoryLayout;
   /** The log has a request of a client that the database lacks. */
   readonly hasLaterWrites: boolean;
+  /** The cluster may have replaced the entries after this index by other entries. */
+  readonly committedIndex: number;
 }
 
 /**
@@ -44,26 +47,32 @@ export async function findOwnLog(deps: InspectionDeps, path: string): Promise<Ow
     if ((await readInstanceRecord(disk, layout))?.pairId === undefined) return undefined;
     refuse('its write-ahead log is in a separate directory', `${shellWord(member)}+WAL-DIR`);
   }
-  const { damage, database } = await readContents(deps, layout);
+  const contents = await readContents(deps, layout);
+  const { damage, database } = contents;
   if (damage !== undefined) refuse(`its write-ahead log cannot be applied: ${damage.text}`, shellWord(member));
   const appliedIndex = database?.appliedIndex ?? 0;
   const { lastWriteIndex, snapshots } = await describeLog(deps, layout.wal, appliedIndex);
   if (snapshots.some(({ index }) => index > appliedIndex))
     refuse('the member has received a newer database from the leader', shellWord(member));
-  return { layout, hasLaterWrites: lastWriteIndex > appliedIndex };
+  return { layout, hasLaterWrites: lastWriteIndex > appliedIndex, committedIndex: knownCommitIndex(contents) };
+}
+
+export interface AppliedLog {
+  readonly lastIndex: number;
+  /** The revision after the entries that are known to be committed. */
+  readonly committedRevision: number;
 }
 
 /**
  * Applies the later entries of the log to a copy of its database. That includes the entries after the commit index,
  * because a member acknowledges a write before it stores that index.
- * @returns the index of the last entry
  */
 export async function applyOwnLog(
   deps: RebuildDeps,
   config: RepairConfig,
-  { layout }: OwnLog,
+  { layout, committedIndex }: OwnLog,
   copyPath: string,
-): Promise<number> {
+): Promise<AppliedLog> {
   const { disk, clock, random } = deps;
   // The calls report a failed commit.
   const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
@@ -73,9 +82,14 @@ export async function applyOwnLog(
     const replay = opened.add(await LogReplay.open(deps, config, backend));
     const afterIndex = backend.consistentIndex;
     const { end } = await outlineLog(quiet, layout.wal, { durableIndex: afterIndex });
-    await visitLogEnd(quiet, layout.wal, end, { afterIndex }, (entry) => replay.apply(entry), replay.pause);
+    let committedRevision = replay.store.currentRevision;
+    const apply = (entry: Entry) => {
+      replay.apply(entry);
+      if (entry.index <= committedIndex) committedRevision = replay.store.currentRevision;
+    };
+    await visitLogEnd(quiet, layout.wal, end, { afterIndex }, apply, replay.pause);
     await backend.commit();
-    return end.lastIndex;
+    return { lastIndex: end.lastIndex, committedRevision };
   } finally {
     await opened.close();
     // The restore goes on to change the database without these checksums.

@@ -23,7 +23,8 @@ export interface ForcedFiles {
 const sliceBytes = 1024 * 1024;
 
 /**
- * Raises the revision of the only member of a cluster, and records the recovery. An interrupted call can be repeated.
+ * Records a recovery in the database of the only member of a cluster, and raises the revision if the record has one. An
+ * interrupted call can be repeated.
  *
  * No entry can express that change. So the log then begins after a snapshot that has it: otherwise a new follower, or a
  * healing, would apply the old entries and get the old revisions.
@@ -32,7 +33,7 @@ export async function raiseRevision(
   deps: RaiseDeps,
   config: RepairConfig,
   storage: ForcedFiles,
-  record: RestoreRecord,
+  record: Partial<RestoreRecord>,
 ): Promise<void> {
   const { backend, wal, snapshots } = storage;
   const { cluster, store } = await applyLog(deps, config, storage);
@@ -50,7 +51,8 @@ export async function raiseRevision(
     putMeta: (key, value) => backend.put(BucketId.meta, key, value),
     putRecord: (revision, value) => backend.putRevision(revision, 0, false, value),
   };
-  if (store.descent.at(-1)?.revision !== record.revision) recordRestore(database, record);
+  const { revision = store.currentRevision } = record;
+  if (store.descent.at(-1)?.revision !== revision) recordRestore(database, { ...record, revision });
   config.protectDatabase(backend);
   await backend.commit();
   const metadata = { index, term, confState: storedConfState(backend, cluster) };

@@ -11,7 +11,9 @@ export interface RestoreRecord {
    * The history that the data is from. Its `fromRevision` is the last revision that is known to be committed, if the
    * data has later writes.
    */
-  readonly from?: Partial<Omit<Restore, 'revision'>> | undefined;
+  readonly from?:
+    | (Pick<Restore, 'clusterId' | 'instance'> & { readonly fromRevision?: number | undefined })
+    | undefined;
   /** All earlier revisions count as compacted, and not only those of the gap. etcd knows no gaps. */
   readonly marksCompacted?: boolean | undefined;
 }

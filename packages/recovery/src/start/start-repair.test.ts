@@ -34,7 +34,7 @@ const damageIn = (place: 'log' | 'database', data?: unknown, code = 'test/damage
   new CodedError(code, 'bad', { data, damage: { kind: 'unusable', place } });
 
 function repairOf(deps: Deps, options: Partial<StartRepairOptions> = {}, more: Partial<StartRepairDeps> = {}) {
-  const beginCluster = async (bump: number) => {
+  const beginCluster = async ({ revisionBump: bump }: { revisionBump: number }) => {
     await writeMembership(deps, layout, newMember(5n), { bumpRevision: bump, marksCompacted: bump > 0 });
     await startLog(deps, layout, newMember(5n), segmentBytes);
   };

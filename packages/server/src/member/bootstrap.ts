@@ -76,7 +76,7 @@ function makeRepair(deps: MemberDeps, config: MemberConfig, askMembers?: () => P
       releaseReserve,
       askMembers,
       restoreBits: () => restoreFlippedBits(deps, layout.database),
-      beginCluster: (bump) => beginCluster(quiet, config, layout, bump),
+      beginCluster: (work) => beginCluster(quiet, config, layout, work),
     },
     {
       layout,

@@ -1,4 +1,4 @@
-import type { MemberInfo } from '@quorate/api';
+import { type ContentComparison, type History, likelyKinship, type MemberInfo, relateHistories } from '@quorate/api';
 import {
   AutopilotClient,
   catchUpPeer,
@@ -10,9 +10,9 @@ import {
   survey,
 } from '@quorate/autopilot';
 import type { PeerClient, PeerHash } from '@quorate/rafthttp';
-import { type Copy, damageOf, type OtherMember } from '@quorate/recovery';
+import { type Copy, damageOf, historyOfCopy, type OtherMember } from '@quorate/recovery';
 import { hasServed, memberIdText } from '@quorate/state-machine';
-import type { Instance } from '@quorate/storage';
+import { historyOfMember, type Instance } from '@quorate/storage';
 import { autopilotOptions } from '../config/autopilot-options.ts';
 import type { MemberConfig } from '../config/config.ts';
 import {
@@ -20,7 +20,7 @@ import {
   encodeInstanceMessage,
   type InstanceReport,
 } from '../membership/instance/instance-protocol.ts';
-import { findFork, findOtherHistory } from '../membership/instance/judge-instance.ts';
+import { compareLogs, findOtherHistory, forkText } from '../membership/instance/judge-instance.ts';
 
 export interface AskDeps {
   readonly peerClient: PeerClient;
@@ -66,17 +66,15 @@ export async function askMembers(
     const hasMajority = report?.hasCaughtUp ?? (await confirm().catch(() => false));
     const hash = report === undefined ? await askHash(0) : undefined;
     const revision = report?.revision ?? hash?.revision;
-    const isBehind = hasMajority && (revision ?? Infinity) < (committedKeysOf(files)?.revision ?? 0);
-    const objection =
-      objectionTo(files, peer, report) ??
-      (isBehind ? 'it has fewer revisions than this directory' : undefined) ??
-      (report === undefined ? await objectionToEtcd(files, { ...peer, hasMajority }, hash, askHash) : undefined);
+    const history = historyOfMember({ ...peer, ...report, revision });
+    const objection = await objectionTo(files, { ...peer, hasMajority, history, report, hash, askHash });
     return {
       kind: 'running',
       url,
       clusterId,
       members,
       instance,
+      descent: report?.descent,
       hasMajority,
       revision,
       last: report?.last,
@@ -109,41 +107,69 @@ async function askInstance(
 const hasServedIn = (members: readonly MemberInfo[], { contents }: Copy): boolean =>
   hasServed(members.find(({ id }) => id === contents.ids?.memberId));
 
-/** etcd has no instance id, so only its members and its keys can show another history. */
-async function objectionToEtcd(
-  files: Copy,
-  peer: MemberPeer & { readonly hasMajority: boolean },
-  current: PeerHash | undefined,
-  askHash: (revision: number) => Promise<PeerHash | undefined>,
-): Promise<string | undefined> {
-  const { ids, members } = files.contents;
-  const database = committedKeysOf(files);
-  const isListed = peer.members.some(({ id }) => id === ids?.memberId);
-  if (isListed && hasServedIn(members, files) && !hasServedIn(peer.members, files))
-    return 'this member has never served in that history';
-  if (database === undefined || current === undefined) return undefined;
-  const { revision, compactRevision = 0 } = database;
-  const hasApplied = peer.hasMajority || current.revision > revision;
-  if (hasApplied && Math.max(0, current.compactRevision) < compactRevision)
-    return `it lacks the compaction at revision ${compactRevision}`;
-  if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return undefined;
-  const earlier = current.hashRevision === revision ? current : await askHash(revision);
-  const differs = earlier !== undefined && earlier.compactRevision <= 0 && earlier.hash !== database.hashOfRecords;
-  return differs ? `it has other keys at revision ${revision}` : undefined;
+/** What a running member has told. etcd gives no report, and tells its revision with a hash. */
+interface Answers extends MemberPeer {
+  readonly hasMajority: boolean;
+  readonly history: History;
+  readonly report: InstanceReport | undefined;
+  readonly hash: PeerHash | undefined;
+  readonly askHash: (revision: number) => Promise<PeerHash | undefined>;
 }
 
-/** Returns why nothing proves that a member continues the history of the files. The rules are those of a start. */
-function objectionTo(files: Copy, peer: MemberPeer, report: InstanceReport | undefined): string | undefined {
+/** A running member tells only a hash of its keys, which depends on its compactions. */
+async function compareKeys(files: Copy, { hasMajority, hash, askHash }: Answers): Promise<ContentComparison> {
+  const database = committedKeysOf(files);
+  const current = database && (hash ?? (await askHash(0)));
+  if (database === undefined || current === undefined) return 'unknown';
+  const { revision, compactRevision = 0 } = database;
+  const hasApplied = hasMajority || current.revision > revision;
+  if (hasApplied && Math.max(0, current.compactRevision) < compactRevision) return 'different';
+  if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return 'unknown';
+  const earlier = current.hashRevision === revision ? current : await askHash(revision);
+  if (earlier === undefined || earlier.compactRevision > 0) return 'unknown';
+  return earlier.hash === database.hashOfRecords ? 'equal' : 'different';
+}
+
+/** Returns why nothing proves that a member continues the history of the files. */
+async function objectionTo(files: Copy, peer: Answers): Promise<string | undefined> {
+  const { report, history, hasMajority } = peer;
+  const own = historyOfCopy(files);
+  const recorded = relateHistories(own, history);
+  // A recovery has begun that member's history from the history of the files.
+  if (recorded.restored === 'second' && own.clusterId === history.descent?.[own.descent?.length ?? 0]?.clusterId) {
+    if (recorded.kind === 'diverged' || damageOf(files)?.kind === 'ahead')
+      return 'it was recovered from an earlier state of this history';
+    const relation = relateHistories(own, history, await compareKeys(files, peer));
+    if (relation.kind === 'diverged') return 'it has other keys';
+    // A cluster that has kept its id has also kept its log, which shows changes without a revision too.
+    if (likelyKinship(relation) === 'continued' && own.clusterId !== history.clusterId) return undefined;
+  }
+  const objection = objectionAtStart(files, peer);
+  if (objection !== undefined) return objection;
+  if (hasMajority && (history.revision ?? Infinity) < (committedKeysOf(files)?.revision ?? 0))
+    return 'it has fewer revisions than this directory';
+  if (report !== undefined) return undefined;
+  // etcd has no instance id, so only its members and its keys can show another history.
+  const isListed = peer.members.some(({ id }) => id === files.contents.ids?.memberId);
+  if (isListed && hasServedIn(files.contents.members, files) && !hasServedIn(peer.members, files))
+    return 'this member has never served in that history';
+  const relation = relateHistories(own, history, await compareKeys(files, peer));
+  return relation.kind === 'diverged' ? 'it has other keys, or lacks a compaction of this directory' : undefined;
+}
+
+/** Applies the rules by which a starting member adopts the instance of another member. */
+function objectionAtStart(files: Copy, peer: Answers): string | undefined {
   const { ids, committedIndex: appliedIndex, members, last } = files.contents;
-  const [instance, damage] = [instanceOf(files), damageOf(files)];
+  const [instance, damage, report] = [instanceOf(files), damageOf(files), peer.report];
   if (ids !== undefined && ids.clusterId !== peer.clusterId)
     return `it belongs to the cluster ${memberIdText(peer.clusterId)}`;
   if (files.state.kind === 'restored' && hasServedIn(peer.members, files))
     return 'it has the data from before the restore';
-  const fork = report && findFork({ appliedIndex }, report);
+  if (report !== undefined && compareLogs({ appliedIndex }, report) === 'different') return forkText(report);
+  // The flag `--force-new-cluster` leaves no record in the database.
   const isForced = report?.instance.origin === 'forced' && report.standing === 'removed';
-  const continues = isForced && (instance.id === undefined || report.isSuccessor === true);
-  if (fork !== undefined || (continues && damage?.kind !== 'ahead')) return fork;
+  if (isForced && (instance.id === undefined || report.isSuccessor === true) && damage?.kind !== 'ahead')
+    return undefined;
   const objection = objectToReplacement(ids && { clusterId: ids.clusterId, instance }, damage, [peer]);
   if (objection !== undefined || report === undefined || ids === undefined) return objection;
   const view = { instance, appliedIndex, hasServed: hasServedIn(members, files), hasFollowed: (last?.term ?? 0) > 1 };

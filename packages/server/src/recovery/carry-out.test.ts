@@ -18,7 +18,7 @@ import {
   withoutMajority,
 } from './testing/examine.ts';
 
-const billion = 1_000_000_000;
+const jumpIn = (plan: string): number => Number(/jumps to (\d+)/.exec(plan)?.[1]);
 const values = { key: 'value' };
 
 async function served(machine: Machine, ...flags: string[]) {
@@ -36,8 +36,8 @@ async function withSnapshot(): Promise<Machine> {
 
 test('a member that continues without its majority raises the revision, and one that only moves keeps it', async () => {
   const machine = await withoutMajority();
-  await machine.recover();
-  assert.deepEqual(await served(machine, clusterFlag), { values, revision: billion + 2 });
+  const revision = jumpIn(await machine.recover());
+  assert.deepEqual(await served(machine, clusterFlag), { values, revision });
   const moved = new Machine('--initial-advertise-peer-urls=http://localhost:2390');
   await copyTree((await singleMember()).disk, moved.disk, '', '');
   await moved.recover();
@@ -53,7 +53,7 @@ test('a restore creates the directory with new ids and holds its lock, and a fli
   await recovery.close();
   const clusterIdOf = async (one: Machine) => (await examine(one)).own.contents.ids?.clusterId;
   assert.notEqual(await clusterIdOf(machine), await clusterIdOf(await singleMember()));
-  assert.deepEqual(await served(machine), { values, revision: planOf(findings).revision });
+  assert.deepEqual(await served(machine), { values, revision: jumpIn(planOf(findings).losses.join()) });
 
   // The log of a restored member lacks the earlier entries, so it cannot heal the page.
   await machine.flip(databasePath, 'value');
@@ -162,7 +162,10 @@ test('a salvage into another directory is durable, asks nobody, and changes no o
   assert.deepEqual(await treeOf(machine.disk, '/data'), before);
   assert.equal((await examine(machine, { outputPath: '/output' })).salvage, '/output is not empty.');
   machine.disk.crash(new SeededRandom(1), 'synced');
-  assert.deepEqual(await served(machine, '--data-dir=/output'), { values, revision: billion + 2 });
+  assert.deepEqual(await served(machine, '--data-dir=/output'), {
+    values,
+    revision: jumpIn(planOf(findings).losses.join()),
+  });
 });
 
 test('a salvage that is not carried out removes the output directory only if it has created that directory', async () => {

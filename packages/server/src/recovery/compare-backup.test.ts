@@ -110,7 +110,7 @@ const cases: Record<string, readonly [member: Story, backup: Story, expected: Re
       stops('cannot be compared'),
     ],
     'stops if no key and no instance id proves the history': [
-      inTurn((client) => client.delete('key'), loseMajority),
+      inTurn((client) => client.delete('key'), compact, loseMajority),
       inTurn((client) => client.delete('key'), puts('a')),
       stops('cannot be compared'),
       { instanceId: undefined },
@@ -156,7 +156,7 @@ test('a recovery from a newer backup serves its keys above every saved revision,
   const [before, saved] = [await after(loseMajority), await after(puts('later'))];
   for (const operations of [Infinity, 40, 70]) {
     const machine = await before.clone();
-    const options = { backup: await backupOf(machine, saved), savedRevision: 5_000_000_000 };
+    const options = { backup: await backupOf(machine, saved), savedRevision: 5e14 };
     machine.operationsLeft = operations;
     await machine.recover(options).catch((error: unknown) => assert.ok(machine.disk.isStopped, String(error)));
     machine.operationsLeft = Infinity;
@@ -165,7 +165,7 @@ test('a recovery from a newer backup serves its keys above every saved revision,
       await machine.recover(options);
     }
     const { values, revision } = await machine.read();
-    assert.deepEqual([values, revision], [{ key: 'value', later: 'value' }, 6_000_000_000]);
+    assert.deepEqual([values, revision], [{ key: 'value', later: 'value' }, 5e14 + 1e9]);
   }
 });
 

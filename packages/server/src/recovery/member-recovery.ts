@@ -18,7 +18,7 @@ import {
   carryOut,
   checkDatabaseVersion,
   checkSpace,
-  clockRevision,
+  compareFiles,
   compareWithBackup,
   damageOf,
   driveRepair,
@@ -46,7 +46,6 @@ import {
   readSavedSnapshot,
   removeStagings,
   repairFindingsOf,
-  revisionGap,
   type SavedState,
   salvage,
   salvageReportPath,
@@ -67,6 +66,7 @@ import {
 import type { MemberConfig } from '../config/config.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { restoreFlippedBits } from '../membership/bootstrap/open-database.ts';
+import { recordReplaced } from '../membership/bootstrap/open-instance.ts';
 import { forceStorage, type StorageDeps } from '../membership/bootstrap/open-storage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
 import { beginCluster } from './begin-cluster.ts';
@@ -127,6 +127,8 @@ export interface MemberRecoveryOptions {
   readonly backup?: ContinuousBackup | undefined;
   /** The operator has said that the plan needs no backup. */
   readonly isWithoutBackup?: boolean;
+  /** The operator confirms that a new cluster replaces all members that the flags or the data name. */
+  readonly stopsFormerMembers?: boolean;
   /** A backup shows that clients may have seen this revision. */
   readonly savedRevision?: number | undefined;
   /** The salvage writes this new data directory, and changes no other. */
@@ -143,10 +145,13 @@ export class MemberRecovery {
   private readonly layout: DataDirectoryLayout;
   private readonly held = new CleanupStack();
   private directory: DataDirectory | undefined;
-  private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision'> | undefined;
+  private files:
+    | Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision' | 'wallMs'>
+    | undefined;
   private salvaged: Findings['salvage'];
   private saved: SavedState | undefined;
   private salvagedMoment: Findings['salvagedMoment'];
+  private ownContents: Findings['ownContents'];
   private hasWrongDigest = false;
 
   constructor(deps: MemberRecoveryDeps, config: MemberConfig, options: MemberRecoveryOptions = {}) {
@@ -166,7 +171,9 @@ export class MemberRecovery {
     if (verdict.kind !== 'refused') return findings;
     if (verdict.readsBackup !== undefined) {
       this.saved = await this.readBackup(verdict.readsBackup.compares);
-      return { ...findings, saved: this.saved };
+      // The backup may name further members.
+      if (this.options.stopsFormerMembers === true) return this.gatherFindings();
+      return { ...findings, saved: this.saved, ownContents: this.ownContents };
     }
     if (verdict.salvages === undefined) return findings;
     this.salvaged = await this.salvage(verdict.salvages, findings.choice).catch((error: unknown) => {
@@ -188,7 +195,7 @@ export class MemberRecovery {
 
   private async gatherFindings(): Promise<Findings> {
     const { deps, config } = this;
-    const { outputPath } = this.options;
+    const { outputPath, stopsFormerMembers = false } = this.options;
     this.files ??= await this.readFiles();
     const { own, compared, choice } = this.files;
     const { name, initialCluster, learnersMax } = config;
@@ -198,10 +205,13 @@ export class MemberRecovery {
     const { state } = own;
     const work = state.kind === 'incomplete' ? state.progress?.work : undefined;
     const join = 'join' in state ? state.join : work?.kind === 'rejoin' ? work.join : undefined;
+    const restored = choice?.kind === 'snapshot' ? choice.copy : this.saved?.copy;
+    const formerMembers = stopsFormerMembers ? (restored?.contents.database?.members ?? []) : [];
     const urls = [
       ...(choice?.kind === 'cluster' ? [choice.url] : []),
       ...otherPeerUrls(config),
       ...[own, subject, ...compared].flatMap(({ contents }) => contents.peerUrls),
+      ...formerMembers.flatMap(({ peerUrls }) => peerUrls),
       ...(join?.peerUrls ?? []),
       ...ownUrls,
     ];
@@ -224,7 +234,9 @@ export class MemberRecovery {
       replaces: this.options.replaces === true,
       wantsSalvage: this.wantsSalvage(subject),
       backupName: this.options.backup?.name,
+      stopsFormerMembers,
       saved: this.saved,
+      ownContents: this.ownContents,
       salvagedMoment: this.salvagedMoment,
       isWithoutBackup: this.options.isWithoutBackup === true,
       outputPath,
@@ -260,13 +272,13 @@ export class MemberRecovery {
       if (reason !== undefined) throw new CodedError('healing/failed', `${reason}: repeat the command with --salvage`);
       if (plan.leavesFiles === true) return {};
     }
-    const force: RecoverySteps['force'] = (peerUrls, revision) =>
+    const force: RecoverySteps['force'] = ({ peerUrls, revision, beginning: { replaced, ...record } = {} }) =>
       forceStorage(deps, config, this.directory as DataDirectory, peerUrls, async (storage) => {
-        if (revision !== undefined)
-          await raiseRevision(deps, repairConfigOf(config), storage, { revision, marksCompacted: true });
+        await raiseRevision(deps, repairConfigOf(config), storage, { ...record, ...(revision && { revision }) });
+        if (replaced !== undefined) await recordReplaced(deps.disk, layout, storage, replaced);
       });
     return carryOut(
-      { ...deps, force, beginCluster: (bump) => beginCluster(deps, config, layout, bump) },
+      { ...deps, force, beginCluster: (work) => beginCluster(deps, config, layout, work) },
       findings,
       plan,
     );
@@ -295,7 +307,7 @@ export class MemberRecovery {
   private async writeOutput(output: DataDirectoryLayout, { work }: Plan): Promise<Changed> {
     const { deps, config } = this;
     assert(work.kind === 'restore', 'only a salvage writes another directory');
-    await beginCluster(deps, config, work.source, work.revisionBump);
+    await beginCluster(deps, config, work.source, work);
     await deps.disk.rename(work.source.member, output.member);
     await deps.disk.syncDirectory(output.root);
     return { report: salvageReportPath(output) };
@@ -357,7 +369,7 @@ export class MemberRecovery {
       await touchDirectory(disk, staged.root);
       const moment = await backup.write(path, true);
       const result = await salvage(deps, repair, [...inputs, { kind: 'backup', path, name: backup.name }], staged);
-      this.salvagedMoment = { ...moment, hasNewerUsers: await hasNewerUsers(deps, repair, path, staged.database) };
+      this.salvagedMoment = { ...moment, hasNewerUsers: await hasNewerUsers(deps, path, staged.database) };
       return result;
     } finally {
       await disk.removeAll(path);
@@ -377,16 +389,25 @@ export class MemberRecovery {
       await deps.disk.syncDirectory(directory);
     const sizes = { databaseBytes: await sizeOf(deps.disk, path), logBytes: 0 };
     const copy: Copy = { layout, state: { kind: 'complete' }, contents: await readSavedSnapshot(deps, path), sizes };
-    if (compared === undefined) return { moment, copy };
+    if (compared === undefined) {
+      await this.compareWithOwn(copy);
+      return { moment, copy };
+    }
     const earlier = `${layout.root}/earlier.db`;
     const writeRevision = async (revision: number) =>
       (await backup.writeRevision(moment.timeline, revision, earlier)) ? earlier : undefined;
     const comparison = await compareWithBackup(deps, repairConfigOf(this.config), compared, {
       moment,
-      path,
+      copy,
       writeRevision,
     }).finally(() => deps.disk.removeAll(earlier));
     return { moment, copy, comparison };
+  }
+
+  private async compareWithOwn({ layout }: Copy): Promise<void> {
+    if (layout.database === this.layout.database) return;
+    const deps = { ...this.deps, disk: new TolerantDisk(this.deps.disk) };
+    this.ownContents = (await compareFiles(deps, this.layout.database, layout.database))?.contents;
   }
 
   /** Returns the files as they are after a healing, if that would succeed. */
@@ -468,11 +489,10 @@ export class MemberRecovery {
       choice = { ...keep, ...(isRepeated ? { copy: own } : await this.readSnapshot(keep.path)) };
     else choice = keep;
     const copies = await listCopies(deps.disk, layout);
-    // Nothing records where a snapshot file was restored before, so only the clock leads above those revisions.
-    const seen =
-      options.savedRevision ?? (keep?.kind === 'snapshot' ? clockRevision(deps.clock.wallMs(), 0) - revisionGap : 0);
-    const earlierRevision = Math.max(await readEarlierRevision(deps, layout), seen);
-    return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
+    if (choice !== undefined && 'copy' in choice) await this.compareWithOwn(choice.copy);
+    const earlierRevision = Math.max(await readEarlierRevision(deps, layout), options.savedRevision ?? 0);
+    const earlierCopies = copies.map(({ root }) => root);
+    return { own, compared, choice, earlierCopies, earlierRevision, wallMs: deps.clock.wallMs() };
   }
 
   /** A link or a mount may give one of the member's directories another path. */

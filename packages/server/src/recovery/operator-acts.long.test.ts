@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { concatBytes, SeededRandom } from '@quorate/base';
-import { clockRevision } from '@quorate/recovery';
+import { chooseRevision } from '@quorate/recovery';
 import { RequestField } from '../replica/proposals.ts';
 import { put } from '../testing/local-cluster.ts';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
@@ -186,7 +186,7 @@ test('a second restore of a backup repeats no revision if only the separate log 
   const machine = new Machine('--wal-dir=/log');
   await machine.run((client) => client.put([['key', 'value']]));
   await machine.write('/backup.db', await savedSnapshot(machine));
-  let least = clockRevision(Date.now(), 0);
+  let least = chooseRevision(Date.now(), 0);
   for (let round = 0; round < 2; round++) {
     await machine.recover({ keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } });
     const { revision } = await machine.read();

@@ -4,4 +4,5 @@ export * from './instance.ts';
 export * from './instance-file.ts';
 export * from './layout.ts';
 export * from './purge-files.ts';
+export * from './replacement.ts';
 export * from './write-file-durably.ts';

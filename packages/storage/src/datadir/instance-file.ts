@@ -2,6 +2,7 @@ import { CodedError, crc32c, type Disk, isUnreadable, utf8FromBytes, utf8ToBytes
 import { touchDirectory } from './data-directory.ts';
 import { type Instance, instanceFromText, instanceText } from './instance.ts';
 import { type DataDirectoryLayout, instanceFileName } from './layout.ts';
+import type { Replaced, Successor } from './replacement.ts';
 import { writeFileDurably } from './write-file-durably.ts';
 
 /**
@@ -21,6 +22,10 @@ export interface InstanceRecord {
   readonly pairId?: string | undefined;
   /** The record was written after the restore of this revision, and the log may have no later entries yet. */
   readonly restoredRevision?: number | undefined;
+  /** A recovery has begun this cluster in place of these clusters. */
+  readonly replaced?: Replaced | undefined;
+  /** The member has learned that this cluster has taken its place, and does not start. */
+  readonly successor?: Successor | undefined;
 }
 
 export const instancePath = ({ member }: DataDirectoryLayout): string => `${member}/${instanceFileName}`;
@@ -49,6 +54,8 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
       formerIds: fields.formerIds.map(String),
       pairId: typeof fields.pairId === 'string' ? fields.pairId : undefined,
       ...(typeof fields.restoredRevision === 'number' && { restoredRevision: fields.restoredRevision }),
+      ...(fields.replaced && { replaced: fields.replaced }),
+      ...(fields.successor && { successor: fields.successor }),
     };
   } catch {
     return undefined;

@@ -1,3 +1,5 @@
+import type { Descent, History } from '@quorate/api';
+
 const origins = ['founded', 'restored', 'forced', 'upgraded', 'joined', 'unknown'] as const;
 
 /**
@@ -33,6 +35,19 @@ export function instanceFromText(text: string): Instance | undefined {
     ...(id === undefined ? {} : { id }),
   };
 }
+
+/** Returns the recorded facts about the data of a member. */
+export const historyOfMember = ({
+  clusterId,
+  instance,
+  descent,
+  revision,
+}: {
+  readonly clusterId?: bigint | undefined;
+  readonly instance?: Instance | undefined;
+  readonly descent?: Descent | undefined;
+  readonly revision?: number | undefined;
+}): History => ({ clusterId: clusterId?.toString(16), instance: instance?.id, descent, revision });
 
 /** Tells whether the directory began with a log of its own, and its cluster has no id yet. */
 export const isBeginning = ({ origin, id }: Instance): boolean =>

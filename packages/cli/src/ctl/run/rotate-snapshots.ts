@@ -1,27 +1,20 @@
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { instanceStatus } from '@quorate/api';
+import { type History, historyOf, instanceStatus, mayBeSameHistory } from '@quorate/api';
 import { attempt, messageOf, utf8ToBytes } from '@quorate/base';
-import { NodeDisk } from '@quorate/base/node';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
+import type { Client } from '@quorate/client';
+import { compareFiles } from '@quorate/recovery';
 import { writeFileDurably } from '@quorate/storage';
 import { badArguments, onlyArgument } from '../../command-line/arguments.ts';
-import type { Invocation } from '../../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { withExitCodes } from '../../utl/failures.ts';
-import { compareSnapshots } from '../compare-snapshots.ts';
 import { writeLog } from '../log.ts';
 import { type Session, withSession } from '../session.ts';
-import { lockPart, saveSnapshot, verify } from './snapshot.ts';
+import { chooseDeleted, joinHistories, type SnapshotHistory } from '../snapshot-histories.ts';
+import { lockPart, type SnapshotSource, saveSnapshot, verify } from './snapshot.ts';
 
 const dayMs = 86_400_000;
-
-/** Each snapshot of a history provably continues the one before it. `PREFIX.json` holds a list of these. */
-interface History {
-  /** The instance id of the cluster. It is missing with etcd, and for a file that another command has saved. */
-  readonly instance?: string | undefined;
-  readonly files: readonly string[];
-  /** A later snapshot has not continued the history. After a compaction, a second comparison could miss that. */
-  readonly hasEnded?: boolean;
-}
 
 /** Saves a snapshot, and deletes the expired snapshots that a later, intact snapshot of their history replaces. */
 export async function rotate(invocation: Invocation): Promise<void> {
@@ -59,12 +52,14 @@ class Rotation {
     const earlier = await this.readHistories(names.filter((name) => name.endsWith('.db')));
     let name = `${start}${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.db`;
     while (names.includes(name)) name = name.replace(/\.db$/, '+.db');
-    const readInstance = async () => (await session.call(instanceStatus, instanceStatus.request.create())).instance;
-    const instance = await readInstance();
-    await saveSnapshot(session, this.pathOf(name));
-    // The client may have moved to another member meanwhile.
-    const saved = { instance: (instance === (await readInstance()) && instance) || undefined, files: [name] };
-    const histories = await this.join(earlier, saved);
+    const { member, instance } = await chooseMember(session);
+    await saveSnapshot(session, this.pathOf(name), member);
+    // A proxy may have moved to another member meanwhile.
+    const { instance: after } = await readStatus(session, member.client);
+    const saved = { instance: instance === after ? instance : undefined, files: [name] };
+    const deps = { disk: new NodeDisk(), clock: new NodeClock() };
+    const compare = (last: string, next: string) => compareFiles(deps, this.pathOf(last), this.pathOf(next));
+    const histories = await joinHistories(earlier, saved, compare);
     await writeFileDurably(new NodeDisk(), `${prefix}.json`, utf8ToBytes(`${JSON.stringify(histories)}\n`));
     for (const history of histories) await this.prune(history, name);
   }
@@ -78,50 +73,69 @@ class Rotation {
   }
 
   /** A file that the list lacks is a history of its own, so a lost or damaged list deletes nothing by mistake. */
-  private async readHistories(names: readonly string[]): Promise<History[]> {
+  private async readHistories(names: readonly string[]): Promise<SnapshotHistory[]> {
     const text = await readFile(`${this.prefix}.json`, 'utf8').catch(() => '');
-    const present = (history: History) => ({ ...history, files: history.files.filter((one) => names.includes(one)) });
-    const listed = attempt(() => (JSON.parse(text) as History[]).map(present)) ?? [];
+    const present = (history: SnapshotHistory) => ({
+      ...history,
+      files: history.files.filter((one) => names.includes(one)),
+    });
+    const listed = attempt(() => (JSON.parse(text) as SnapshotHistory[]).map(present)) ?? [];
     const others = names.filter((name) => !listed.some(({ files }) => files.includes(name)));
     return [...listed.filter(({ files }) => files.length > 0), ...others.map((name) => ({ files: [name] }))];
   }
 
-  /** Adds the histories that the new snapshot continues to its own history. */
-  private async join(earlier: readonly History[], saved: History): Promise<History[]> {
-    const others: History[] = [];
-    const files: string[] = [];
-    for (const history of earlier) {
-      const haveIds = history.instance !== undefined && saved.instance !== undefined;
-      // The cluster may get its earlier volumes back, so another instance id does not end a history.
-      if (history.hasEnded || (haveIds && history.instance !== saved.instance)) others.push(history);
-      else {
-        const [last, next] = [history.files.at(-1), saved.files[0]] as [string, string];
-        // Old copies of the volumes have the same instance id, so the records must agree too.
-        const result = await compareSnapshots(this.pathOf(last), this.pathOf(next)).catch(() => 'differs');
-        if (result === 'continues' || (result === 'unknown' && haveIds)) files.push(...history.files);
-        else others.push({ ...history, hasEnded: true });
-      }
-    }
-    return [...others, { ...saved, files: [...files, ...saved.files] }];
-  }
-
-  private async prune({ files }: History, savedName: string): Promise<void> {
+  private async prune(history: SnapshotHistory, savedName: string): Promise<void> {
     const { program, timeoutMs } = this.session;
-    const expired: string[] = [];
-    for (const name of files.slice(0, -1)) if (await this.isExpired(name)) expired.push(name);
-    let kept = files.length - 1;
-    for (; expired.length > 0 && kept > 0 && files[kept] !== savedName; kept--) {
-      const path = this.pathOf(files[kept] as string);
-      const problem = await verify(path, timeoutMs).then(() => undefined, messageOf);
-      if (problem === undefined) break;
-      writeLog(program, 'warn', 'a snapshot is damaged, so the one before it stays', { path, error: problem });
-    }
-    for (const name of expired.filter((one) => files.indexOf(one) < kept)) {
+    const isIntact = async (name: string) => {
+      const path = this.pathOf(name);
+      const error = await verify(path, timeoutMs).then(() => undefined, messageOf);
+      if (error !== undefined)
+        writeLog(program, 'warn', 'a snapshot is damaged, so the one before it stays', { path, error });
+      return error === undefined;
+    };
+    const { deleted, kept } = await chooseDeleted(history, {
+      isExpired: (name) => this.isExpired(name),
+      isIntact: async (name) => name === savedName || isIntact(name),
+    });
+    for (const name of deleted) {
       await rm(this.pathOf(name));
       writeLog(program, 'info', 'deleted an expired snapshot', { path: this.pathOf(name) });
     }
-    if (files.includes(savedName)) return;
+    if (history.files.includes(savedName)) return;
     const message = 'keeping the last snapshot of another cluster or history until you delete it';
-    writeLog(program, 'warn', message, { path: this.pathOf(files[kept] as string) });
+    writeLog(program, 'warn', message, { path: this.pathOf(kept) });
   }
+}
+
+async function readStatus(session: Session, client: Client) {
+  const status = await session
+    .tryCall(client, instanceStatus, instanceStatus.request.create())
+    .catch((error: unknown) => {
+      throw session.failure(error, {});
+    });
+  return { ...historyOf(status), status };
+}
+
+/** Returns the sound member with the newest data among the endpoints. */
+async function chooseMember(session: Session): Promise<{ member: SnapshotSource; instance?: string | undefined }> {
+  const ask = async (endpoint: string) => {
+    const client = session.connect([endpoint]);
+    return { member: { endpoint, client }, ...(await readStatus(session, client)) };
+  };
+  const asked = session.endpoints.map(ask);
+  const answers = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  // If no member responds, the command fails with the error of the first endpoint.
+  const first = answers[0] ?? (await (asked[0] as ReturnType<typeof ask>));
+  const idsOf = ({ clusterId, instance }: History) => ({ clusterId, instance });
+  const foreign = answers.find((one) => !mayBeSameHistory(idsOf(first), idsOf(one)));
+  if (foreign !== undefined)
+    throw new ExitError(
+      exitCodes.failure,
+      `${first.member.endpoint} and ${foreign.member.endpoint} have different histories: give the endpoints of one cluster`,
+    );
+  const rank = ({ status: { errors, header, isLearner } }: typeof first) =>
+    Number(isLearner || errors.some((text) => text.includes(`memberID:${header?.memberId} alarm:CORRUPT`)));
+  return (
+    answers.toSorted((a, b) => rank(a) - rank(b) || b.status.raftAppliedIndex - a.status.raftAppliedIndex)[0] ?? first
+  );
 }

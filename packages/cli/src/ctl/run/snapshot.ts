@@ -3,6 +3,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { advice, type DiskFile, humanBytes, openLocked } from '@quorate/base';
 import { NodeClock, NodeDisk, timeoutSignal } from '@quorate/base/node';
+import type { Client } from '@quorate/client';
 import { hasDigest } from '@quorate/storage';
 import { cleanUpOnSignal } from '../../clean-up-on-signal.ts';
 import { onlyArgument } from '../../command-line/arguments.ts';
@@ -16,16 +17,24 @@ import { elapsed } from './endpoints.ts';
 
 export async function save(invocation: Invocation): Promise<void> {
   const path = onlyArgument(invocation, 'snapshot save expects one argument <filename>');
-  await withSession(invocation, (session) => saveSnapshot(session, path));
+  await withSession(invocation, (session) => {
+    const [endpoint, other] = session.endpoints;
+    if (endpoint !== undefined && other === undefined)
+      return saveSnapshot(session, path, { endpoint, client: session.client });
+    const problem = `snapshot must be requested to one selected node, not multiple [${session.endpoints.join(' ')}]`;
+    throw new ExitError(exitCodes.interrupted, problem, { reason: 'ctl/one-endpoint' });
+  });
+}
+
+/** The member that sends a snapshot, and a client for only that member. */
+export interface SnapshotSource {
+  readonly endpoint: string;
+  readonly client: Client;
 }
 
 /** Saves the database of one member. The file gets its name only when it is complete, verified and synced. */
-export async function saveSnapshot(session: Session, path: string): Promise<void> {
-  const { endpoints, program } = session;
-  if (endpoints.length !== 1) {
-    const problem = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
-    throw new ExitError(exitCodes.interrupted, problem, { reason: 'ctl/one-endpoint' });
-  }
+export async function saveSnapshot(session: Session, path: string, source: SnapshotSource): Promise<void> {
+  const { program } = session;
   const partPath = `${path}.part`;
   const cannotOpen = (error: Error): never => {
     const problem = error.message.replace(`${partPath}.lock`, partPath);
@@ -39,7 +48,7 @@ export async function saveSnapshot(session: Session, path: string): Promise<void
   try {
     file = await open(partPath, 'w', 0o600).catch(cannotOpen);
     writeLog(program, 'info', 'created temporary db file', { path: partPath });
-    const version = await copySnapshot(session, file);
+    const version = await copySnapshot(session, source, file);
     await file.close();
     await new Progress(program.stderr, 'verifying').during(verify(partPath, session.timeoutMs));
     await rename(partPath, path);
@@ -79,15 +88,15 @@ export async function verify(path: string, lockTimeoutMs: number): Promise<void>
   }
 }
 
-async function copySnapshot(session: Session, file: FileHandle): Promise<string> {
-  const { program, endpoints, flags } = session;
+async function copySnapshot(session: Session, { endpoint, client }: SnapshotSource, file: FileHandle): Promise<string> {
+  const { program, flags } = session;
   const startMs = performance.now();
-  writeLog(program, 'info', 'fetching snapshot', { endpoint: endpoints[0] });
+  writeLog(program, 'info', 'fetching snapshot', { endpoint });
   const abort = new AbortController();
-  const snapshot = session.client.maintenance.snapshot({ signal: abort.signal });
+  const snapshot = client.maintenance.snapshot({ signal: abort.signal });
   const timeout = flags.isSet('command-timeout') ? timeoutSignal(session.timeoutMs) : undefined;
   timeout?.addEventListener('abort', () => abort.abort(timeout.reason));
-  const keepalive = new Keepalive(session, (error) => abort.abort(error));
+  const keepalive = new Keepalive(session, client, (error) => abort.abort(error));
   const progress = new Progress(program.stderr, 'snapshot');
   let size = 0;
   try {
@@ -108,6 +117,6 @@ async function copySnapshot(session: Session, file: FileHandle): Promise<string>
   await file.sync();
   const { version } = snapshot;
   const fields = { size: humanBytes(size), took: elapsed(startMs), 'etcd-version': version };
-  writeLog(program, 'info', 'fetched snapshot', { endpoint: endpoints[0], ...fields });
+  writeLog(program, 'info', 'fetched snapshot', { endpoint: endpoint, ...fields });
   return version;
 }

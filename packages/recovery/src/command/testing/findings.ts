@@ -66,7 +66,7 @@ export function findingsOf(own: Copy, others: readonly OtherMember[]): Findings 
     replaces: false,
     isWithoutBackup: true,
   };
-  return { ...flags, own, others, compared: [], earlierCopies: [], earlierRevision: 0, choice: undefined };
+  return { ...flags, own, others, compared: [], earlierCopies: [], earlierRevision: 0, wallMs: 0, choice: undefined };
 }
 
 export function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {

@@ -42,6 +42,7 @@ export function inLifecycleOrder(parts: MemberParts): MemberPart[] {
     // The handover of the leases begins after the leadership has promoted the lessor.
     ...[parts.leadership, parts.handover, parts.versions],
     ...[parts.copyCheck, parts.instanceMonitor, parts.speed, parts.stalls, parts.load.counter, parts.maintenance],
+    ...[parts.successors, parts.formerMembers],
     ...[parts.noSpace, parts.releases, parts.remover, parts.divergences, parts.indexMemory, parts.capacity],
     ...[parts.autopilot, parts.quotaKeeper, parts.limits].filter((part) => part !== undefined),
   ];

@@ -1,5 +1,6 @@
 import { readBarrier } from '@quorate/replica/core';
 import { makeMemberId } from '@quorate/state-machine';
+import { historyOfMember } from '@quorate/storage';
 import { fixedPeerUrls } from '../../config/any-port.ts';
 import { CopyCheck } from '../../membership/address/copy-check.ts';
 import { FormerUrlsFile } from '../../membership/address/former-urls-file.ts';
@@ -8,9 +9,13 @@ import { hasLeaderEntries } from '../../membership/bootstrap/open-instance.ts';
 import { ClusterPeers } from '../../membership/cluster-peers.ts';
 import { enableInitialAuth } from '../../membership/initial-auth.ts';
 import { compareMembers } from '../../membership/instance/compare-members.ts';
+import { hasPendingRequests } from '../../membership/instance/entry-samples.ts';
+import { FormerMembers } from '../../membership/instance/former-members.ts';
 import { InstanceHandler } from '../../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../../membership/instance/instance-monitor.ts';
+import type { OwnView } from '../../membership/instance/judge-replacement.ts';
 import { OtherHistories } from '../../membership/instance/other-histories.ts';
+import { SuccessorCheck } from '../../membership/instance/successor-check.ts';
 import { MembershipChanges } from '../../membership/membership-changes.ts';
 import { ownSettings } from '../../membership/settings/own-settings.ts';
 import { SettingsMonitor } from '../../membership/settings/settings-monitor.ts';
@@ -97,6 +102,7 @@ function historyOf(context: PartContext) {
     replayedIndex: appliedIndex,
     raft: replica,
     revision: () => state.store.currentRevision,
+    descent: () => state.store.descent,
     lastEntry: () => ({ index: raftStorage.lastIndex(), term: raftStorage.term(raftStorage.lastIndex()) }),
     catchUp: async () => (await readBarrier(replica)) === undefined,
   };
@@ -105,9 +111,12 @@ function historyOf(context: PartContext) {
 /** Builds the parts that exchange the instance id with other members, and that find a copy of this member. */
 function buildIdentity(context: PartContext, member: ReturnType<typeof historyOf>, versions: ClusterVersions) {
   const { config, instance, replica, raftStorage } = context;
+  const successors = buildSuccessorCheck(context, member);
+  const formerMembers = new FormerMembers(member, config);
   const instanceMonitor = new InstanceMonitor(
     {
       ...member,
+      successors,
       others: new OtherHistories(member),
       propose: (candidate) => versions.proposeCandidate(candidate),
       isConnected: (id) => replica.network.activeSince(id) !== undefined,
@@ -138,8 +147,34 @@ function buildIdentity(context: PartContext, member: ReturnType<typeof historyOf
     },
   );
   void versions.published.then(() => copyCheck.served());
-  const instanceHandler = new InstanceHandler({ ...member, monitor: instanceMonitor, copyCheck }, config);
-  return { instanceMonitor, formerUrls, copyCheck, instanceHandler };
+  const instanceHandler = new InstanceHandler(
+    { ...member, monitor: instanceMonitor, successors, formerMembers, copyCheck },
+    config,
+  );
+  return { instanceMonitor, successors, formerMembers, formerUrls, copyCheck, instanceHandler };
+}
+
+function buildSuccessorCheck(context: PartContext, member: ReturnType<typeof historyOf>): SuccessorCheck {
+  const { config, storage, serving, replica, memberId, clusterId, cluster, instance } = context;
+  const halt = () => {
+    serving.end();
+    replica.stop();
+  };
+  const view = (): OwnView => ({
+    ...{ memberId, cluster, name: config.name, peerUrls: fixedPeerUrls(config), instance: instance.current },
+    history: historyOfMember({
+      clusterId,
+      instance: instance.current,
+      descent: member.descent(),
+      revision: member.revision(),
+    }),
+    hasPendingRequests: hasPendingRequests(member),
+  });
+  const { electionMs, dataDir } = config;
+  return new SuccessorCheck(
+    { ...member, view, halt },
+    { electionMs, dataDir, isFirstStart: storage.bootstrap !== undefined },
+  );
 }
 
 /** Returns the step that enables authentication in a new cluster, if the member is configured for that. */

@@ -1,6 +1,6 @@
 import type { Disk, Random } from '@quorate/base';
 import type { MemoryStorage } from '@quorate/raft';
-import { bootstrapTerm } from '@quorate/recovery';
+import { bootstrapTerm, replacedError } from '@quorate/recovery';
 import {
   type DataDirectoryLayout,
   hasSeparateLog,
@@ -8,6 +8,7 @@ import {
   type InstanceRecord,
   isBeginning,
   pairWithLog,
+  type Replaced,
   readInstanceRecord,
   unknownInstance,
   unpairLog,
@@ -56,7 +57,23 @@ export async function recordForcedStart({ disk, random }: Deps, layout: DataDire
   });
 }
 
-/** Reads the instance of an open member. */
+/**
+ * Records which clusters a recovery has replaced. Call it when the log has the ids of the new cluster. The first start
+ * of a restored member completes the record.
+ */
+export async function recordReplaced(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  ids: Ids,
+  replaced: Replaced,
+): Promise<void> {
+  await writeInstanceRecord(disk, layout, { ...(await readOwnRecord(disk, layout, ids)), replaced });
+}
+
+/**
+ * Reads the instance of an open member.
+ * @throws CodedError member/replaced
+ */
 export async function openInstance(
   { disk, random }: Deps,
   storage: MemberStorage,
@@ -69,9 +86,11 @@ export async function openInstance(
   // A record in a restored directory may be left from the data before.
   if (storage.found === 'restored' && record.restoredRevision !== revision) {
     const restored = recordOf(storage, { origin: 'restored', revision });
-    record = { ...restored, pairId: record.pairId, restoredRevision: revision };
+    const replaced = record.instance.id === undefined ? record.replaced : undefined;
+    record = { ...restored, pairId: record.pairId, restoredRevision: revision, ...(replaced && { replaced }) };
     await writeInstanceRecord(disk, layout, record);
   }
+  if (record.successor !== undefined) throw replacedError(record.successor, layout.root);
   if (hasSeparateLog(layout) && !record.pairId) record = await pairWithLog(disk, layout, record, newInstanceId(random));
   if (!hasSeparateLog(layout) && record.pairId !== undefined) record = await unpairLog(disk, layout, record);
   if (isBeginning(record.instance) && backend.consistentTerm <= bootstrapTerm)

@@ -5,6 +5,7 @@ import {
   encodeInstanceMessage,
   type InstanceReport,
   type InstanceRequest,
+  type Notice,
 } from './instance-protocol.ts';
 
 export interface AskingMember {
@@ -26,7 +27,7 @@ export async function askInstance(
   { peerClient, memberId, clusterId, instance }: AskingMember,
   url: string,
   timeoutMs: number,
-  question: Pick<InstanceRequest, 'catchesUp' | 'samples'> = { catchesUp: false, samples: [] },
+  question: Pick<InstanceRequest, 'catchesUp' | 'samples'> & Notice = { catchesUp: false, samples: [] },
 ): Promise<InstanceReport | undefined> {
   const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, ...question });
   const text = await peerClient.instance?.(url, request, timeoutMs);

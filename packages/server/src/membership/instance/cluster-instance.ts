@@ -6,6 +6,8 @@ import {
   type InstanceRecord,
   instanceFromText,
   isBeginning,
+  type Replaced,
+  type Successor,
   writeInstanceRecord,
 } from '@quorate/storage';
 import { type Candidate, newInstanceId, readCandidate } from './candidate.ts';
@@ -116,6 +118,17 @@ export class ClusterInstance {
     const { confirmedIds } = this.next;
     if (confirmedIds.includes(memberId) || !isMember(memberId)) return;
     this.save({ ...this.next, confirmedIds: [...confirmedIds.filter(isMember), memberId] });
+  }
+
+  /** Takes over the duty to tell former members. Has no effect if the member has that duty already. */
+  adoptReplaced(replaced: Replaced): void {
+    if (this.next.replaced === undefined) this.save({ ...this.next, replaced });
+  }
+
+  /** Resolves when the record is durable. */
+  recordSuccessor(successor: Successor): Promise<void> {
+    this.save({ ...this.next, successor });
+    return this.saved;
   }
 
   private save(record: InstanceRecord): void {

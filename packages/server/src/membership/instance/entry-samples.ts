@@ -1,4 +1,4 @@
-import { EntryType, type MemoryStorage } from '@quorate/raft';
+import { type Entry, EntryType, type MemoryStorage } from '@quorate/raft';
 import { type EntrySample, sampleOf } from '@quorate/recovery';
 
 export type LogComparison = 'same' | 'different' | 'unknown';
@@ -15,11 +15,12 @@ const sampleCount = 32;
 /** A request has the samples of the start and those of now. */
 export const samplesMax = 2 * sampleCount;
 
+const isRequest = ({ type, data }: Entry): boolean => type === EntryType.Normal && data.length > 0;
+
 function sampleAt({ raftStorage, appliedIndex }: AppliedLog, index: number) {
   if (index < raftStorage.firstIndex() || index > appliedIndex()) return undefined;
   const [entry] = raftStorage.entries(index, index + 1, Number.POSITIVE_INFINITY);
-  const isRequest = entry?.type === EntryType.Normal && entry.data.length > 0;
-  return entry && { isRequest, sample: sampleOf(entry) };
+  return entry && { isRequest: isRequest(entry), sample: sampleOf(entry) };
 }
 
 /** Returns samples of the applied requests, the newest first. */
@@ -29,6 +30,18 @@ export function sampleEntries(log: AppliedLog): EntrySample[] {
   );
   const found = distances.map((distance) => sampleAt(log, log.appliedIndex() - distance));
   return found.flatMap((each) => (each?.isRequest === true ? [each.sample] : []));
+}
+
+/** Tells whether the log has a request after the applied entries. */
+export function hasPendingRequests(
+  log: AppliedLog & { readonly raftStorage: Pick<MemoryStorage, 'lastIndex'> },
+): boolean {
+  const { raftStorage } = log;
+  const first = log.appliedIndex() + 1;
+  if (first < raftStorage.firstIndex()) return true;
+  for (let index = raftStorage.lastIndex(); index >= first; index--)
+    if (raftStorage.entries(index, index + 1, Number.POSITIVE_INFINITY).some(isRequest)) return true;
+  return false;
 }
 
 /**

@@ -64,6 +64,8 @@ async function setUp(own: Instance, reports: Reports = {}, more: Partial<Instanc
   const deps = {
     ...{ clock, cluster, raft, instance, others, memberId: 1n, clusterId: 9n, firstPeers: [listed(5n, urlOf(5n))] },
     peerClient: { instance: respond },
+    successors: { heard() {}, met() {} },
+    formerMembers: { notice: () => ({}), tellSender: () => false },
     raftStorage: { firstIndex: () => 11, entries: () => [] },
     appliedIndex: () => 10,
     revision: () => 4,

@@ -3,11 +3,13 @@ import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
 import { compareEntries } from './entry-samples.ts';
+import type { FormerMembers } from './former-members.ts';
 import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
 import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
+  readonly formerMembers: Pick<FormerMembers, 'notice' | 'tellSender'>;
   readonly copyCheck?: {
     readonly processId: bigint | undefined;
     knownUrls(memberId: bigint): readonly string[];
@@ -30,11 +32,17 @@ export class InstanceHandler implements InstanceSource {
     return instanceText(this.deps.instance.current);
   }
 
+  met(sender: PeerSender): void {
+    this.deps.successors.met(sender);
+  }
+
   check(text: string, sender: PeerSender | undefined): Admission {
     const { instance, cluster, monitor } = this.deps;
     const other = instanceFromText(text);
     if (other === undefined) return 'refused';
     if (areCompatible(instance.current, other)) return 'admitted';
+    // A former member records the notice, whereas it would forget a removal at its next start.
+    if (this.deps.formerMembers.tellSender(other, sender?.urls ?? [])) return 'refused';
     // Raft's routes tell such a member that it was removed. Otherwise those that --force-new-cluster has removed would
     // continue.
     const mayBeFormer =
@@ -49,12 +57,14 @@ export class InstanceHandler implements InstanceSource {
   async handle(text: string): Promise<string> {
     const { instance, monitor, cluster, clusterId, memberId, appliedIndex, revision, copyCheck } = this.deps;
     const request = decodeInstanceRequest(text);
+    this.deps.successors.heard(request);
     const hasCaughtUp = request.catchesUp && (await this.catchUpInTime());
     // An id from an applied entry must not be missing in the report.
     await instance.whenSaved();
     const { id } = instance.current;
     if (id !== undefined && id === request.instance.id) instance.confirm(request.memberId);
     return encodeInstanceMessage({
+      ...this.deps.formerMembers.notice(),
       clusterId,
       memberId,
       hasCaughtUp,

@@ -9,8 +9,9 @@ import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
 import { type AppliedLog, sampleEntries } from './entry-samples.ts';
 import type { InstanceReport } from './instance-protocol.ts';
-import { findFork, findOtherHistory } from './judge-instance.ts';
+import { compareLogs, findOtherHistory } from './judge-instance.ts';
 import type { OtherHistories } from './other-histories.ts';
+import type { SuccessorCheck } from './successor-check.ts';
 
 /** The member, as the parts for its instance see it. */
 export interface InstanceDeps extends AppliedLog {
@@ -20,6 +21,7 @@ export interface InstanceDeps extends AppliedLog {
   readonly cluster: Pick<Cluster, 'members' | 'member' | 'isRemoved'>;
   readonly raft: { readonly leader: bigint; readonly isLeader: boolean; hasForgotten(id: bigint): boolean };
   readonly instance: ClusterInstance;
+  readonly successors: Pick<SuccessorCheck, 'heard' | 'met'>;
   readonly revision: () => number;
   /** Returns the last entry of the log. */
   readonly lastEntry: () => { readonly index: number; readonly term: number };
@@ -103,7 +105,7 @@ export class InstanceMonitor {
     const { current } = this.deps.instance;
     const reports = await this.askAll(urls, true);
     return reports.some(
-      (report) => areCompatible(current, report.instance) && findFork({ appliedIndex }, report) !== undefined,
+      (report) => areCompatible(current, report.instance) && compareLogs({ appliedIndex }, report) === 'different',
     );
   }
 
@@ -217,7 +219,9 @@ export class InstanceMonitor {
     const samples = catchesUp ? [...this.firstSamples, ...sampleEntries(this.deps)] : [];
     const ask = async (url: string): Promise<Report[]> => {
       const report = await askInstance(this.deps, url, this.electionMs + dialSlackMs, { catchesUp, samples });
-      return report === undefined ? [] : [{ ...report, url }];
+      if (report === undefined) return [];
+      this.deps.successors.heard(report);
+      return [{ ...report, url }];
     };
     const reports = await Promise.all(urls.map((url) => ask(url).catch(() => [])));
     return reports.flat().filter((report) => report.clusterId === clusterId);

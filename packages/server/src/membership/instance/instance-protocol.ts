@@ -1,13 +1,21 @@
 /* The request and the response of /quorate/instance, as JSON (docs/spec/peer-protocol.md#instance). */
-import { checkPeerUrls } from '@quorate/api';
+import { checkPeerUrls, type Descent, descentFromText } from '@quorate/api';
 import { attempt, CodedError } from '@quorate/base';
 import type { EntrySample } from '@quorate/recovery';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
-import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
+import { type Instance, instanceFromText, instanceText, type Replaced, replacedFromJson } from '@quorate/storage';
 import { type LogComparison, samplesMax } from './entry-samples.ts';
 
+/** What a member tells about the clusters before its own cluster. */
+export interface Notice {
+  readonly descent?: Descent | undefined;
+  readonly replaced?: Replaced | undefined;
+  /** The former members can join the sender at this URL. It comes with `replaced`. */
+  readonly peerUrl?: string | undefined;
+}
+
 /** Both sides say who they are. */
-interface Introduction {
+export interface Introduction extends Notice {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly instance: Instance;
@@ -64,7 +72,13 @@ function decode(text: string): [Introduction, Readonly<Record<string, unknown>>]
   const read = <Value>(key: string, parse: (text: string) => Value | undefined): Value =>
     (typeof fields[key] === 'string' ? parse(fields[key]) : undefined) ?? invalid(key);
   const ids = { clusterId: read('clusterId', memberIdFromText), memberId: read('memberId', memberIdFromText) };
-  return [{ ...ids, instance: read('instance', instanceFromText) }, fields];
+  const descent = descentFromText(JSON.stringify(fields.descent));
+  const replaced = attempt(() => replacedFromJson(fields.replaced as Replaced));
+  const notice = {
+    ...(descent && { descent }),
+    ...(replaced && { replaced, peerUrl: checkPeerUrls([String(fields.peerUrl)])?.[0] }),
+  };
+  return [{ ...ids, ...notice, instance: read('instance', instanceFromText) }, fields];
 }
 
 /** @throws CodedError peer/bad-message */

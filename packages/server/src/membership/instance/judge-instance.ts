@@ -1,3 +1,4 @@
+import type { ContentComparison } from '@quorate/api';
 import { areCompatible, type Instance } from '@quorate/storage';
 import type { InstanceReport } from './instance-protocol.ts';
 
@@ -25,16 +26,17 @@ export function findOtherHistory(own: DirectoryView, other: InstanceReport): str
   return 'the two histories have begun separately';
 }
 
-/** Returns the evidence that this member has committed entries which the log of another member lacks. */
-export function findFork(
+/** The logs also differ if this member has committed entries that a member with a majority lacks. */
+export function compareLogs(
   { appliedIndex }: Pick<DirectoryView, 'appliedIndex'>,
   other: InstanceReport,
-): string | undefined {
-  if (other.log === 'different') return 'the two logs have different entries';
-  return other.hasCaughtUp && other.appliedIndex < appliedIndex
-    ? 'this member has more entries than that history'
-    : undefined;
+): ContentComparison {
+  if (other.log === 'different' || (other.hasCaughtUp && other.appliedIndex < appliedIndex)) return 'different';
+  return other.log === 'same' ? 'overlapping' : 'unknown';
 }
+
+export const forkText = ({ log }: InstanceReport): string =>
+  log === 'different' ? 'the two logs have different entries' : 'this member has more entries than that history';
 
 function objectToAdoption(own: DirectoryView, other: InstanceReport): string | undefined {
   if (other.standing === 'removed') return 'that history has removed this member';
@@ -59,8 +61,7 @@ function objectToBeginning(own: DirectoryView, { instance, standing }: InstanceR
 /** A directory of any origin can have years of data without an id, in a cluster with etcd. */
 function objectToData(own: DirectoryView, other: InstanceReport): string | undefined {
   const { log, standing } = other;
-  const fork = findFork(own, other);
-  if (fork !== undefined) return fork;
+  if (compareLogs(own, other) === 'different') return forkText(other);
   // A log may have data that its database does not show yet.
   const mayHaveData = own.hasServed || (own.instance.origin === 'unknown' && standing === 'confirmed');
   if (log === 'same' || !mayHaveData || standing === 'served') return undefined;
