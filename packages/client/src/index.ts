@@ -2,6 +2,7 @@
  * A client for every etcd from 3.4 on, and for Quorate. Begin with {@link connect}.
  * @module
  */
+/** The jobs of the Helm chart import only the client. @internal */
 export { likelyKinship, relateHistories } from '@quorate/api';
 export type { Access, AuthCalls, Permission } from './administration/auth.ts';
 export type { ClusterCalls, ClusterMember } from './administration/cluster.ts';

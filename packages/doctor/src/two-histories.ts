@@ -62,10 +62,16 @@ export const isRestoredFrom = (restored: History, source: History): boolean =>
 export const areRivals = (one: History, other: History): boolean =>
   isOtherCluster(one, other) ? isRestoredFrom(one, other) || isRestoredFrom(other, one) : !mayBeSameHistory(one, other);
 
+const isStandalone = ({ members: [own, other] }: EndpointFacts): boolean =>
+  other === undefined && own?.peerUrls.every(isLoopbackUrl) === true;
+
 /** Tells whether two groups of {@link groupByHistory} are two histories of one cluster. */
 export function areTwoHistories(one: readonly EndpointFacts[], other: readonly EndpointFacts[]): boolean {
+  const [first, second] = [combinedHistory(one), combinedHistory(other)];
+  // All single members with the default peer URL have one cluster id.
+  const areStandalone = [...one, ...other].every(isStandalone);
   return (
-    areRivals(combinedHistory(one), combinedHistory(other)) ||
+    (areStandalone ? isRestoredFrom(first, second) || isRestoredFrom(second, first) : areRivals(first, second)) ||
     other.some((facts) => hasAddressOfMember(facts, one)) ||
     one.some((facts) => hasAddressOfMember(facts, other))
   );

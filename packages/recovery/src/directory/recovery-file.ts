@@ -2,8 +2,8 @@ import { decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
 import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { memberIdText } from '@quorate/state-machine';
 import { type DataDirectoryLayout, type Instance, type Replaced, writeFileDurably } from '@quorate/storage';
-import type { RestoreRecord } from '../restore/record-restore.ts';
 import { journalPath } from './file-names.ts';
+import type { RestoreRecord } from './record-restore.ts';
 import { RepairHistory } from './repair-history.ts';
 
 /** The place that a cluster has given to a member without data. */

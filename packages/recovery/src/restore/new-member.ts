@@ -27,7 +27,7 @@ import {
 } from '@quorate/storage';
 import { currentRevisionOf, descentOf, lastRevisionOf } from '../directory/database-overview.ts';
 import { checkRevision, newerVersionOf } from '../directory/newer-data.ts';
-import { type RestoredDatabase, type RestoreRecord, recordRestore } from './record-restore.ts';
+import { type RestoredDatabase, type RestoreRecord, recordRestore } from '../directory/record-restore.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {

@@ -3,11 +3,11 @@ import { createEntry, EntryType, emptyBytes, type MemoryStorage } from '@quorate
 import { encodeV2Store } from '@quorate/state-machine';
 import { type Backend, BucketId, type DataDirectory, type SnapshotStore, type Wal } from '@quorate/storage';
 import { asideWithin } from '../directory/file-names.ts';
+import { type RestoredDatabase, type RestoreRecord, recordRestore } from '../directory/record-restore.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
 import { unusedTime } from '../directory/set-aside.ts';
 import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
-import { type RestoredDatabase, type RestoreRecord, recordRestore } from './record-restore.ts';
 
 type RaiseDeps = LogReplayDeps & { readonly disk: Disk };
 

@@ -1,10 +1,13 @@
 import { authpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import type { AuthStore } from '@quorate/state-machine';
-import type { Digest } from '../contracts/member-deps.ts';
+import type { SnapshotFileDeps } from '@quorate/storage';
 
 /** Returns a digest of all that a snapshot has about users and roles. */
-export function digestUsers({ records }: Pick<AuthStore, 'records'>, digest: Digest): Uint8Array {
+export function digestUsers(
+  { records }: Pick<AuthStore, 'records'>,
+  digest: ReturnType<SnapshotFileDeps['sha256']>,
+): Uint8Array {
   const add = (kind: string, bytes: Uint8Array) => {
     digest.update(utf8ToBytes(`${kind} ${bytes.length}\n`));
     digest.update(bytes);

@@ -34,7 +34,7 @@ export const histories: Mutation[] = [
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its instance id waits forever, although its log matches the logs of its peers.',
     detectedAt: 5,
-    edits: [edit(judge, "log === 'same'", 'false')],
+    edits: [edit(judge, "log === 'same' || !mayHaveData", '!mayHaveData')],
   },
   {
     name: 'forced cluster keeps its id',
@@ -52,7 +52,7 @@ export const histories: Mutation[] = [
     name: 'repair ignores the instance',
     why: 'A member moves its damaged directory aside, and replaces it with the data of another history.',
     detectedAt: 3,
-    edits: [edit(prove, 'ownInstance.id !== undefined && ownInstance.id === witness.instance.id', 'true')],
+    edits: [edit(prove, "likelyKinship(relation) === 'same'", 'true')],
   },
   {
     name: 'any cluster that makes contact is joined',
