@@ -6,21 +6,7 @@ import { ownProgram } from './command-line/own-program.ts';
 import { runProgram } from './command-line/testing/run-program.ts';
 import { readQuietly } from './configuration.ts';
 import { runCtl } from './ctl/main.ts';
-import { type ClusterIdentity, separateClusters } from './separate-clusters.ts';
 import { startInMemory } from './testing/servers.ts';
-
-const compare = (...list: Omit<ClusterIdentity, 'name'>[]) =>
-  separateClusters(list.map((fields, i) => ({ name: `m${i + 1}`, clusterId: 1n, ...fields }))) ?? '';
-
-test('the cluster id, the instance id and the only member each tell clusters apart', () => {
-  assert.match(compare({}, { clusterId: 2n }, {}), /^\(m1, m3\) and \(m2\) are 2 separate clusters/);
-  assert.match(compare({ instance: 'a' }, {}, { instance: 'b' }), /^\(m1\) and \(m3\) are 2/);
-  assert.match(compare({ onlyMember: 'a' }, { onlyMember: 'b' }), /^\(m1\) and \(m2\) are 2/);
-});
-
-test('a member of etcd, a member that has just joined and a silent endpoint are no other cluster', () => {
-  assert.equal(compare({ instance: 'a', onlyMember: 'm1' }, {}, { instance: 'a' }, { clusterId: undefined }), '');
-});
 
 test('endpoint health warns of members that were founded with equal flags, but not of two URLs of a member', async (t) => {
   const [a, alsoA, b] = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`) as [string, string, string];

@@ -1,7 +1,7 @@
 import { type ContentComparison, DecodeError, type History, sharedRevision } from '@quorate/api';
 import { type Clock, CodedError, equalBytes } from '@quorate/base';
 import { Database, type DatabaseDeps, Slice } from '@quorate/bbolt';
-import { KeyValueFields } from '@quorate/state-machine';
+import { isRestoreMarker, KeyValueFields } from '@quorate/state-machine';
 import { type BackendReader, CommittedReader } from '@quorate/storage';
 import { compactRevisionOf, currentRevisionOf, descentOf } from './database-overview.ts';
 import { KeySet } from './key-set.ts';
@@ -41,9 +41,8 @@ async function findRecords(
     const [fromMain, fromSub]: readonly [number, number] = next;
     next = undefined;
     own.reader.scanRevisions(fromMain, fromSub, revision + 1, (main, sub, isTombstone, record) => {
+      if (isRestoreMarker(record)) return true;
       const { keyStart, keyEnd } = fields.read(record);
-      // A restore marks its new revision with a record of the empty key.
-      if (keyStart === keyEnd) return true;
       const found = other.reader.getRevision(main, sub, isTombstone);
       isDifferent = found === undefined ? main > other.compactRevision : !equalBytes(found, record);
       if (isDifferent) return false;
