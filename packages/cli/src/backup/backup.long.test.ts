@@ -60,7 +60,8 @@ test('the commands find deleted keys, bring them back, and restore a member', as
     assert.deepEqual([createRevision, modRevision, version], [2, 3, 2]);
     assert.equal((await restored.client().leases.timeToLive(lease.id)).grantedSeconds, 500);
     assert.ok((await restored.client().maintenance.status()).revision > 1_000_000_005);
-    await assert.rejects(restored.client().get('b', { revision: 5 }), CompactedError);
+    assert.equal((await restored.client().get('a/\x1b1', { revision: 2 }))?.version, 1);
+    await assert.rejects(restored.client().get('b', { revision: 6 }), CompactedError);
     const next = await startBackup({ client: restored.client(), to, recipients: [recipient] });
     await next.flush();
     await next.stop();

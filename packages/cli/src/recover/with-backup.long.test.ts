@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { startBackup } from '@quorate/backup';
@@ -48,25 +48,38 @@ async function prepare() {
   return { backup, dataDir, recover, read };
 }
 
-test('one command restores a revision, and only a plan that runs is recorded in the backup', async () => {
+test('one command restores a revision, and writes nothing to the backup', async () => {
   const { backup, recover, read } = await prepare();
   const flags = [`--keep=${backup}`, '--revision=3'];
   assert.match(await recover([...flags, '--dry-run']), /Plan: restore revision 3 of .*exit 0$/s);
-  assert.equal(existsSync(join(backup, 'restores')), false);
+  const files = readdirSync(backup, { recursive: true });
   const least = chooseRevision(Date.now(), 0);
   assert.match(await recover(flags, 'y\n'), /Done\..*exit 0$/s);
   const { value, revision } = await read();
   assert.deepEqual([value, revision >= least], ['three', true]);
-  assert.equal(readdirSync(join(backup, 'restores')).length, 1);
+  assert.deepEqual(readdirSync(backup, { recursive: true }), files);
 });
 
-test('the revision also comes from the clock if the backup cannot record the recovery', async () => {
+test('the revision is above a restore that an earlier release has recorded in the backup', async () => {
   const { backup, recover, read } = await prepare();
-  symlinkSync(join(backup, 'missing', 'folder'), join(backup, 'restores'));
-  const least = chooseRevision(Date.now(), 0);
-  assert.match(await recover([`--backup=${backup}`, '--yes']), /cannot be recorded.*exit 0$/s);
-  const { value, revision } = await read();
-  assert.deepEqual([value, revision >= least], ['four', true]);
+  mkdirSync(join(backup, 'restores'));
+  writeFileSync(join(backup, 'restores', '1-499999999999999-0000000a-0000000b.json'), '{}');
+  assert.match(await recover([`--backup=${backup}`, '--yes']), /exit 0$/s);
+  assert.deepEqual(await read(), { value: 'four', revision: 5e14 + 1e9 });
+});
+
+test('a printed choice that drops the asked time also drops --yes', async () => {
+  const { backup, recover } = await prepare();
+  const wiped = await startQuorate({ inMemory: true });
+  const job = await startBackup({ client: wiped.client(), to: backup });
+  await job.flush();
+  const time = `--time=${new Date().toISOString()}`;
+  await job.flush();
+  await job.stop();
+  await wiped.stop();
+  const commands = (await recover([`--keep=${backup}`, time, '--yes'])).match(/^ {2}quorate recover .*/gm) ?? [];
+  const flagsOf = (command: string) => command.match(/--yes|--time=/g)?.join(' ');
+  assert.deepEqual(commands.map(flagsOf), [undefined, '--yes --time=']);
 });
 
 test('the command accepts a loss only after the answer that there is no backup', async () => {
@@ -78,7 +91,7 @@ test('the command accepts a loss only after the answer that there is no backup',
   assert.match(await recover(flags, 'n\ny\n'), /continuous backup\? .*Done\..*exit 0$/s);
 });
 
-test('an earlier recovery without a record does not make the comparison ask for a timeline', async () => {
+test('an earlier recovery does not make the comparison ask for a timeline', async () => {
   const { backup, dataDir, recover } = await prepare();
   assert.match(await recover(['--salvage', '--yes']), /exit 0$/);
   const member = await startQuorate({ dataDir });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startQuorate } from 'quorate';
@@ -68,8 +68,12 @@ test('quorate utl restores one of several members only with the flags that it pr
     );
   const { code, stderr } = await run();
   assert.deepEqual([code, existsSync(dataDir)], [128, false], stderr);
-  const flags = /--bump-revision=\d{13,} --mark-compacted/.exec(stderr)?.[0] ?? assert.fail(stderr);
-  assert.equal((await run(...flags.split(' '))).code, 0);
+  const flags = /--bump-revision=\d{13,}/.exec(stderr)?.[0] ?? assert.fail(stderr);
+  const restored = await run(flags);
+  assert.deepEqual([restored.code, restored.stderr.includes(`${flags} --mark-compacted`)], [0, true], restored.stderr);
+  rmSync(dataDir, { recursive: true });
+  assert.equal((await run(flags, '--mark-compacted')).code, 0);
+  assert.match((await utl('inspect', dataDir)).stdout, / (\d{13,}), compacted at \1\n/);
 });
 
 test('the members of one restored cluster have the same cluster id and log', async () => {
@@ -81,7 +85,10 @@ test('the members of one restored cluster have the same cluster id and log', asy
     const dataDir = join(directory, name);
     const flags = [`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${url}`];
     assert.equal((await restore(snapshot, dataDir, ...flags)).code, 0);
-    assert.match((await utl('inspect', dataDir)).stdout, / 1000000005, compacted at 1000000005\n/);
+    assert.match(
+      (await utl('inspect', dataDir)).stdout,
+      / 1000000005, compacted at 3\n.* from revision 5, continued at 1000000005\n/,
+    );
     logs.push((await utl('inspect', dataDir, '-w', 'json')).stdout);
   }
   const [first, ...others] = logs.map((log) => JSON.parse(log).log);

@@ -7,6 +7,7 @@ import { chooseRevision } from '@quorate/recovery';
 import { RequestField } from '../replica/proposals.ts';
 import { put } from '../testing/local-cluster.ts';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
+import { examine } from './testing/examine.ts';
 
 const keepLog = { keep: { kind: 'directory', text: '/data', path: '/data' } } as const;
 const keepSnapshot = { keep: { kind: 'snapshot', text: databasePath, path: databasePath } } as const;
@@ -99,15 +100,24 @@ test('a member that continues without its majority raises the revision, also aft
   await start.write(databasePath, older);
   for (let step = 0, hasCrashed = true; hasCrashed; step += 3) {
     const machine = await start.clone();
+    const least = chooseRevision(Date.now(), 0);
     machine.operationsLeft = step;
     const plan = await machine.recover().catch(() => '');
     hasCrashed = machine.operationsLeft < 0;
     machine.operationsLeft = Number.POSITIVE_INFINITY;
     machine.disk.crash(new SeededRandom(step), step % 2 === 0 ? 'synced' : 'torn');
     if (hasCrashed) await machine.recover();
-    else assert.match(plan, /The revision jumps to 1000000003/);
-    const expected = { values: { old: 'value', key: 'value' }, revision: billion + 3, compacted: billion + 3 };
-    assert.deepEqual(await machine.read(clusterFlag), { ...expected, hasAuth: false }, `step ${step}`);
+    const { revision, ...rest } = await machine.read(clusterFlag);
+    if (!hasCrashed) assert.ok(plan.includes(`The revision jumps to ${revision},`), plan);
+    const expected = { values: { old: 'value', key: 'value' }, compacted: -1, hasAuth: false };
+    assert.deepEqual([rest, revision >= least], [expected, true], `step ${step}`);
+    // A repeated step records the recovery only once.
+    const { descent } = (await examine(machine)).own.contents.database ?? assert.fail();
+    assert.deepEqual(
+      descent.map((one) => [one.fromRevision, one.revision]),
+      [[3, revision]],
+      `step ${step}`,
+    );
   }
 });
 
@@ -140,7 +150,7 @@ test('a plan that heals a single member names the write that a start has cut off
   await machine.flip(databasePath, 'value');
   assert.match(await machine.recover(), /heal the files.*last write to the log was incomplete.*revision jumps/s);
   const { values, revision } = await machine.read();
-  assert.deepEqual([values, revision], [{ key: 'value' }, billion + 2]);
+  assert.deepEqual([values, revision > billion], [{ key: 'value' }, true]);
 });
 
 test('the alarm NOSPACE outlasts a restart, but not a restore', async () => {
@@ -186,12 +196,11 @@ test('a second restore of a backup repeats no revision if only the separate log 
   const machine = new Machine('--wal-dir=/log');
   await machine.run((client) => client.put([['key', 'value']]));
   await machine.write('/backup.db', await savedSnapshot(machine));
-  let least = chooseRevision(Date.now(), 0);
-  for (let round = 0; round < 2; round++) {
-    await machine.recover({ keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } });
-    const { revision } = await machine.read();
-    assert.ok(revision >= least, `revision ${revision} is below ${least}`);
-    least = revision + billion;
-    await machine.disk.removeAll('/data');
-  }
+  const keep = { keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } } as const;
+  // The clock of the first restore is far ahead.
+  await machine.recover(keep, { revisionBump: 5e14 });
+  const { revision } = await machine.read();
+  await machine.disk.removeAll('/data');
+  await machine.recover(keep);
+  assert.equal((await machine.read()).revision, revision + billion);
 });

@@ -79,3 +79,18 @@ test('files without a record expire only if their keys prove the history', async
   age();
   expect(await rotate(member), foreign);
 });
+
+test('with several endpoints, a member that responds gives the snapshot, and two clusters give none', async (t) => {
+  const { folder, start, expect } = setUp(t);
+  const [member, other] = [await start('a', 'a'), await start('b', 'b')];
+  const rotate = (...endpoints: readonly (readonly string[])[]) => {
+    const args = ['snapshot', 'rotate', join(folder, 'etcd'), `--endpoints=${endpoints}`, '--command-timeout=3s'];
+    return runProgram((program) => runCtl('ctl', args, program));
+  };
+  const mixed = await rotate(member.clientUrls, other.clientUrls);
+  assert.deepEqual([mixed.code, /have different histories/.test(mixed.stderr)], [1, true], mixed.stderr);
+  await other.stop();
+  const { code, stdout, stderr } = await rotate(other.clientUrls, member.clientUrls, member.clientUrls);
+  assert.equal(code, 0, stderr);
+  expect(basename(/saved at (.*)/.exec(stdout)?.[1] ?? ''));
+});
