@@ -89,7 +89,7 @@ async function rejoinAfterForce(site: Site): Promise<void> {
   await second.put('key', 'later');
   for (const machine of [first, third]) {
     machine.startToFail();
-    await followAdvice(machine, await machine.expectLog(/leaves a removed member out/));
+    await followAdvice(machine, await machine.expectLog(/a recovery has replaced the cluster/));
     assert.equal(await machine.get('key'), 'later');
   }
   await whenWhole(machines);

@@ -30,7 +30,9 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
   const check = async (machine: Machine, { timeline, revision, mayFail }: Moment) => {
     const attempt = counts.attempts++;
     const isBumped = attempt % 5 === 0;
-    const moment = [`--timeline=${timeline}`, `--revision=${revision}`, ...(isBumped ? [] : ['--bump-revision=0'])];
+    machine.kind = attempt % 2 === 0 ? 'quorate' : 'etcd37';
+    const bumpFlags = isBumped ? (machine.kind === 'etcd37' ? ['--mark-compacted'] : []) : ['--bump-revision=0'];
+    const moment = [`--timeline=${timeline}`, `--revision=${revision}`, ...bumpFlags];
     const what = `restore ${moment.join(' ')} into ${machine.name}`;
     machine.removeData();
     const args = ['restore', ...moment, ...restoreFlags(machine, [machine]), ...flags, '--write-out=json'];
@@ -57,7 +59,6 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
     assert.ok(isBumped ? bump >= defaultBump : bump === 0, `${what} has the bump ${bump}`);
     const history = soak.histories.find(({ timelines }) => timelines.has(timeline));
     const expected = history?.stateAt(revision) ?? assert.fail(`the timeline ${timeline} belongs to no cluster`);
-    machine.kind = attempt % 2 === 0 ? 'quorate' : 'etcd37';
     const ttls = await startAndCompare(soak, machine, { expected, revision: revision + bump, isBumped, what });
     const hasUsers = await history?.users.isRestored(machine, revision);
     await machine.kill();
