@@ -279,7 +279,14 @@ testPairs(
   (row, { contents }) => {
     const { ids = assert.fail(), instance, database, record } = contents;
     const cluster = { members: [], member: () => undefined, isRemoved: () => false };
-    const view = { memberId: 2n, name: 'm2', peerUrls: ['http://localhost:2381'], cluster, hasPendingRequests: false };
+    const view = {
+      memberId: 2n,
+      name: 'm2',
+      peerUrls: ['http://localhost:2381'],
+      cluster,
+      hasPendingRequests: false,
+      compareSamples: () => 'unknown' as const,
+    };
     const sender = { ...ids, instance, descent: database?.descent, replaced: record?.replaced, peerUrl: 'http://m1' };
     const successor = findRecovered({ ...view, instance: row.contents.instance, history: historyOfCopy(row) }, sender);
     return successor === undefined ? '.' : successor.lacksWrites ? 'W' : 'S';

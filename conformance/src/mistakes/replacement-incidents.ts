@@ -182,14 +182,14 @@ async function drillBesideOriginal(site: BackupSite): Promise<void> {
 async function returnOfEtcd(site: BackupSite): Promise<void> {
   const { cluster, backup } = await loseMajority(site, 'etcd37');
   const [first, , third] = cluster;
-  assert.match(await third.recover(`--backup=${backup}`), /m1 and m2 may run etcd, which does not stop by itself/);
+  assert.match(await third.recover(`--backup=${backup}`), /If etcd runs on m1 and m2, stop it by hand/);
   await startAll([third]);
   first.start();
-  assert.ok((await third.expectLog(/etcd runs a member of the cluster that/)).includes(first.peerUrl));
+  assert.ok((await third.expectLog(/a member of the replaced cluster runs etcd/)).includes(first.peerUrl));
 }
 
-async function wipeFirstMember(site: BackupSite, otherKind: ServerKind): Promise<void> {
-  site.kind = 'quorate';
+/** The flags of the first member name no other member. */
+async function grow(site: BackupSite, otherKind: ServerKind): Promise<Three> {
   const first = await site.startSingle();
   await first.put('key', 'important');
   const cluster = [first];
@@ -201,6 +201,43 @@ async function wipeFirstMember(site: BackupSite, otherKind: ServerKind): Promise
     machine.flags = [...timingFlags, initialCluster(cluster), '--initial-cluster-state=existing'];
     await startAll(cluster);
   }
+  return cluster as Three;
+}
+
+async function recoverFirstMember(site: BackupSite): Promise<void> {
+  const [first, second, third] = await grow(site, 'quorate');
+  const job = await site.startJob(second);
+  await save(job, second, 'saved');
+  await job.stop();
+  await first.kill();
+  first.removeData();
+  const backup = `--backup=${site.target.location}`;
+  await second.put('key', 'later');
+  assert.match((await first.tryRecover(['--yes', backup])).stdout, /A cluster runs with a majority/);
+  await killAll([second, third]);
+  await first.recover(backup);
+  await startAll([first]);
+  assert.equal(await startFormer([second, third]), false);
+}
+
+async function foundAgain(site: BackupSite): Promise<void> {
+  const { cluster, snapshot } = await loseMajority(site);
+  const moved = await site.add(...timingFlags);
+  await moved.recover(`--keep=${snapshot}`, '--stop-former-members');
+  await startAll([moved]);
+  await startFormer(cluster);
+  await moved.stop();
+  for (const machine of cluster) machine.removeData();
+  await startAll(cluster);
+  await cluster[0].put('other', 'history');
+  // The recovered member tells the members at its start.
+  await startAll([moved]);
+  for (const machine of [moved, ...cluster, moved, ...cluster]) await machine.put('key', 'served');
+}
+
+async function wipeFirstMember(site: BackupSite, otherKind: ServerKind): Promise<void> {
+  const cluster = await grow(site, otherKind);
+  const [first] = cluster;
   await first.kill();
   first.removeData();
   first.startToFail();
@@ -248,6 +285,8 @@ export const replacementIncidents: readonly Scenario<BackupSite>[] = [
   { name: 'replaced: the former majority stops after a partition', run: returnAfterPartition },
   { name: 'replaced: the former majority stops after a confirmed move', run: returnAfterMove },
   { name: 'replaced: the operator keeps the data of a former member', run: keepFormerData },
+  { name: 'replaced: the first member of a grown cluster begins no second cluster', run: recoverFirstMember },
+  { name: 'replaced: a new cluster at the former addresses serves', run: foundAgain },
   { name: 'replaced: a clone and a drill harm no original', run: drillBesideOriginal },
   { name: 'replaced: the recovery names former members that run etcd', needs: ['etcd37'], run: returnOfEtcd },
   ...(['quorate', 'etcd37'] as const).map((kind) => ({

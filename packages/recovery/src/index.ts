@@ -20,7 +20,7 @@ export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
-export { type ComparedFiles, compareFiles } from './directory/compare-contents.ts';
+export { type ComparedFiles, compareFiles, compareSamples, recordsOfStore } from './directory/compare-contents.ts';
 export {
   checkDatabase,
   checkMark,

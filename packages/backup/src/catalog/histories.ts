@@ -40,6 +40,14 @@ export class Histories {
     return replaced.filter((one) => !replaced.some((other) => this.isLaterState(other, one)));
   }
 
+  /** Tells whether a later timeline has keys of an unrelated history, so that its clients may have any revision. */
+  isReplaced(earlier: Timeline): boolean {
+    const isUnrelated = (later: Timeline) => !this.isLaterState(later, earlier) && spanOf(later).lastRevision > 1;
+    return this.succession.timelines.some(
+      (one) => this.before(one).some(({ id }) => id === earlier.id) && isUnrelated(one),
+    );
+  }
+
   private before(later: Timeline): Timeline[] {
     const ids = new Set(this.succession.predecessorsOf(later).map(({ timeline }) => timeline));
     return this.succession.timelines.filter(({ id }) => ids.has(id));

@@ -86,6 +86,21 @@ test('a restore stops if a newer timeline is that of a wiped cluster, whatever t
   assert.equal(await outcomeOf(setup), 'choose timeline 1 or timeline 3');
 });
 
+test('a timeline counts as replaced once a wiped cluster has had keys, and not after a compaction', async (t) => {
+  const setup = await saved(t);
+  const timeline = (await setup.timelines())[0]?.id;
+  const isReplaced = async () =>
+    withSettledPlan(await setup.deps(), { timeline }, async (_, found) => found.isReplaced);
+  compactUnsaved(setup);
+  await save(setup);
+  replaceCluster(setup);
+  setup.cluster.compactRevision = 0;
+  await save(setup);
+  assert.equal(await isReplaced(), false);
+  await save(setup, 'c=2');
+  assert.equal(await isReplaced(), true);
+});
+
 test('a restore does not stop after a compaction, or after a cluster that has never had a key', async (t) => {
   const setup = new SimulatedSetup(t);
   await save(setup);

@@ -11,6 +11,8 @@ import { highestRevisionOf, loadRestores } from './restore-records.ts';
 export interface Catalog {
   /** The timelines with later states of the plan's cluster, the oldest first. */
   readonly later: readonly Timeline[];
+  /** An unrelated history has followed that of the plan. */
+  readonly isReplaced: boolean;
   /** The highest revision that the target shows. */
   readonly highestRevision: number;
 }
@@ -34,7 +36,11 @@ export async function withSettledPlan<Result>(
     }
     if (moment.snapshot === undefined) checkSnapshot(deps, plan);
     const highestRevision = highestRevisionOf(timelines, restores);
-    return work(plan, { later: histories.after(timeline), highestRevision });
+    return work(plan, {
+      later: histories.after(timeline),
+      isReplaced: histories.isReplaced(timeline),
+      highestRevision,
+    });
   });
 }
 

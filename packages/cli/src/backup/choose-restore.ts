@@ -24,6 +24,8 @@ export interface RestorePlan {
   readonly users: SettledUsers;
   /** The caller adds this number to the revision of the database. */
   readonly bump: number;
+  /** Clients have used an unrelated history since, so the caller marks the whole history as compacted. */
+  readonly isReplaced: boolean;
 }
 
 export interface WrittenRestore extends RestorePlan {
@@ -58,10 +60,10 @@ export async function chooseRestore(
   const givenBump = flags.isSet('bump-revision') ? flags.integer('bump-revision') : undefined;
   const withRestore = <Result>(asked: Moment, work: (restore: RestorePlan) => Promise<Result>) =>
     withChoices(caller, moment, () =>
-      withSettledPlan(source, asked, async (keysPlan, { later, highestRevision }) => {
+      withSettledPlan(source, asked, async (keysPlan, { later, isReplaced, highestRevision }) => {
         const users = await settleUsers(source, keysPlan, asked, later);
         const bump = givenBump ?? chooseRevision(source.clock.wallMs(), highestRevision) - keysPlan.revision;
-        return work({ plan: { ...keysPlan, usersFrom: users.snapshot }, users, bump });
+        return work({ plan: { ...keysPlan, usersFrom: users.snapshot }, users, bump, isReplaced });
       }),
     );
   const chosen = await withRestore(moment, async (restore) => restore);
@@ -70,8 +72,8 @@ export async function chooseRestore(
   const pinned = { ...moment, timeline: period.timeline.id, ...(moment.timeMs === undefined && { revision }) };
   const write = (path: string) =>
     withRestore(pinned, async ({ plan, users }) => {
-      const { bump } = chosen;
-      return { plan, users, bump, changes: await writeKeys(source, plan, bump, path) };
+      const { bump, isReplaced } = chosen;
+      return { plan, users, bump, isReplaced, changes: await writeKeys(source, plan, bump, path) };
     });
   return { ...chosen, moment, write };
 }

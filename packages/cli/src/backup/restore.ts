@@ -30,6 +30,10 @@ export function restore(invocation: Invocation): Promise<void> {
   });
 }
 
+/** `--bump-revision=0` keeps the history. */
+const compacts = (flags: Invocation['flags'], { isReplaced, bump }: WrittenRestore): boolean =>
+  flags.isOn('mark-compacted') || (isReplaced && bump > 0);
+
 /** Returns the snapshot of the users, unless the restore starts from that snapshot. */
 const otherSnapshotOf = ({ snapshot, usersFrom }: Plan) => (usersFrom?.name === snapshot.name ? undefined : usersFrom);
 
@@ -51,7 +55,7 @@ async function writeDirectory({ flags }: Invocation, source: Source, chosen: Cho
     const { plan, bump } = written as WrittenRestore;
     const other = otherSnapshotOf(plan);
     // Members that were restored to different moments get different cluster ids, and so reject each other.
-    const marksCompacted = flags.isOn('mark-compacted');
+    const marksCompacted = compacts(flags, written as WrittenRestore);
     const origin = [plan.snapshot.name, plan.revision, bump, other?.name, marksCompacted ? 'compacted' : undefined];
     const member = await memberOf(` ${origin.filter((word) => word !== undefined).join(' ')}`);
     const { clusterId, instance } = historyOfTimeline(plan.period.timeline);
@@ -65,7 +69,8 @@ async function writeDirectory({ flags }: Invocation, source: Source, chosen: Cho
   return written as WrittenRestore;
 }
 
-function report({ flags }: Invocation, moment: Moment, { plan, users, bump, changes }: WrittenRestore): string {
+function report({ flags }: Invocation, moment: Moment, written: WrittenRestore): string {
+  const { plan, users, bump, changes } = written;
   const { period, revision, snapshot } = plan;
   const other = otherSnapshotOf(plan);
   const usersOrigin = other === undefined ? 'that time' : `the snapshot of ${localTime(other.timeMs)}`;
@@ -73,7 +78,7 @@ function report({ flags }: Invocation, moment: Moment, { plan, users, bump, chan
     `Restored ${planText(plan, moment)} to ${flags.text('data-dir')}.`,
     `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of ${usersOrigin}, and ${changes} later changes.`,
   ];
-  const marksCompacted = flags.isOn('mark-compacted');
+  const marksCompacted = compacts(flags, written);
   if (bump > 0) lines.push(...revisionNotes(revision + bump, marksCompacted, '--mark-compacted'));
   if (hasPeers(flags)) {
     const names = { snapshot: baseNameOf(snapshot), usersFrom: baseNameOf(users.snapshot) };

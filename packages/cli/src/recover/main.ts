@@ -41,8 +41,9 @@ const flags = [
   flag(
     'stop-former-members',
     'bool',
-    'confirms that the new cluster replaces the former cluster although this member has a new address, so that the former members stop when they return',
+    'confirms that the new cluster replaces the cluster that the data lists, also if this member has a new address or its flags name no other member; the former members then stop',
   ),
+  flag('mark-compacted', 'bool', 'compacts the history of a new cluster, so that all old watches end'),
   flag('salvage', 'bool', 'salvages the files although they seem usable; the next two flags imply it'),
   flag(
     'combine',

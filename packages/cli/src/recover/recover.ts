@@ -43,6 +43,7 @@ export async function recover(invocation: Invocation): Promise<void> {
     isDryRun: flags.isOn('dry-run'),
     isWithoutBackup: flags.isOn('without-backup'),
     stopsFormerMembers: flags.isOn('stop-former-members'),
+    marksCompacted: flags.isOn('mark-compacted'),
     salvages: flags.isOn('salvage'),
     combined: flags
       .list('combine')

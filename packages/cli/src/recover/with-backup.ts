@@ -62,13 +62,14 @@ async function writeMoment(
   if (restored !== undefined) flags.set('timeline', restored);
   const command = repeatCommand(invocation, [], ['yes', ...momentFlags.map(({ name }) => name)]);
   const chosen = await chooseRestore(source, flags, { command, confirmFlag: flags.isOn('yes') ? '--yes' : undefined });
-  const { plan } = await chosen.write(path);
+  const { plan, isReplaced } = await chosen.write(path);
   const { id, clusterId, manifest } = plan.period.timeline;
   return {
     timeline: id,
     revision: plan.revision,
     clusterId,
     instanceId: manifest.instance,
+    isReplaced,
     hasChosenUsers: flags.isSet('users-from'),
     text: planText(plan, chosen.moment),
   };

@@ -2,10 +2,9 @@ import { type History, likelyKinship, mayBeSameHistory, relateHistories } from '
 import { latin1ToBytes, readUint64BE } from '@quorate/base';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import { BucketId } from '@quorate/storage';
-import { compareContents, type Records, withRecords } from '../directory/compare-contents.ts';
+import { compareContents, type Records, recordsOfStore, withRecords } from '../directory/compare-contents.ts';
 import { knownCommitIndex } from '../directory/read-contents.ts';
 import { laterEntries, withLoadedDatabase } from '../healing/load-keys.ts';
-import type { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
 import type { RepairConfig } from '../repair-config.ts';
 import { type Comparison, type Copy, historyOfCopy, historyOfSaved, type SavedState } from './findings.ts';
@@ -45,7 +44,7 @@ export async function compareWithBackup(
       const commitIndex = knownCommitIndex(contents);
       const stateAfter = async (isCommitted: boolean, before?: State): Promise<State> => {
         for (const entry of entries) if (entry.index <= commitIndex === isCommitted) replay.apply(entry);
-        const own = recordsOf(replay);
+        const own = recordsOfStore(replay.store);
         const { revision } = own.history;
         const isKnown = before !== undefined && before.revision >= Math.min(revision, saved.history.revision);
         const proof = isKnown ? before.proof : await prove(deps, own, saved, backup, histories);
@@ -56,12 +55,6 @@ export async function compareWithBackup(
     }),
   );
 }
-
-const recordsOf = ({ store }: LogReplay): Records => ({
-  history: { descent: store.descent, revision: store.currentRevision },
-  compactRevision: store.compactRevision,
-  reader: store.backend,
-});
 
 /** Common records are not enough here, because the copy that is not chosen may have the only other writes. */
 async function prove(

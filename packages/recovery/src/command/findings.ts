@@ -73,6 +73,8 @@ export interface BackupMoment {
   /** The cluster id, in hexadecimal. */
   readonly clusterId: string;
   readonly instanceId: string | undefined;
+  /** The backup shows that clients have used an unrelated history after this one. */
+  readonly isReplaced?: boolean;
   /** The operator has chosen the users and roles. */
   readonly hasChosenUsers: boolean;
   /** Describes the moment for a person. */
@@ -130,6 +132,8 @@ export interface Findings {
   readonly ownContents?: ContentComparison | undefined;
   /** The operator confirms that a new cluster replaces all the other members. */
   readonly stopsFormerMembers?: boolean;
+  /** The operator asks a new cluster to compact its history. */
+  readonly marksCompacted?: boolean;
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
   readonly replaces: boolean;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { double } from '@quorate/base/testing';
 import type { DatabaseOverview } from '../directory/database-overview.ts';
 import type { Contents, NewestKeys } from '../directory/read-contents.ts';
-import type { Copy, Findings, OtherMember } from './findings.ts';
+import type { BackupMoment, Copy, Findings, OtherMember, SavedState } from './findings.ts';
 import { planBeginning, sourceOf } from './plan-beginning.ts';
 import { copy, findingsOf, gone, listOf, member, running, urlOf } from './testing/findings.ts';
 
@@ -46,7 +46,7 @@ test('a recovery keeps the earlier replacements of its files, unless it makes a 
 test('the plan names the former members that have never shown an instance id', () => {
   const own = copy({ members: listOf(4), record: { confirmedIds: [2n, 4n] } });
   const { lines } = planBeginning(findingsOf(own, [gone(2), gone(3), running(4)]), sourceOf(own));
-  assert.match(lines.join('\n'), /^m3 and m4 may run etcd/m);
+  assert.match(lines.join('\n'), /^If etcd runs on m3 and m4,/m);
 });
 
 test('the gap begins before the writes that another leader may have replaced', () => {
@@ -57,4 +57,18 @@ test('the gap begins before the writes that another leader may have replaced', (
   };
   const found = [{}, { committedIndex: 10 }, { members: listOf(1) }].map(fromRevisionOf);
   assert.deepEqual(found, [6, undefined, undefined]);
+});
+
+test('the plan names the members that only the restored data lists, if it lists this member too', () => {
+  const linesOf = (more: Partial<Findings>) =>
+    planBeginning({ ...findingsOf(empty, []), ...more }, sourceOf(snapshot)).lines.join();
+  assert.match(linesOf({}), /also lists m2 and m3.*--stop-former-members/);
+  assert.equal(linesOf(moved), '');
+});
+
+test('a recovery compacts the history on demand, and if the backup shows a later unrelated history', () => {
+  const saved = double<SavedState>({ moment: double<BackupMoment>({ isReplaced: true }) });
+  const compacts = (more: Partial<Findings>) =>
+    planBeginning({ ...findingsOf(empty, []), ...more }, sourceOf(snapshot)).beginning.marksCompacted;
+  assert.deepEqual([{}, { marksCompacted: true }, { saved }].map(compacts), [false, true, true]);
 });

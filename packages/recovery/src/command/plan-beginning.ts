@@ -1,15 +1,26 @@
 import { type History, type MemberInfo, relateHistories } from '@quorate/api';
 import { memberIdText } from '@quorate/state-machine';
-import { historyOfMember, mergeReplaced, type Replaced } from '@quorate/storage';
+import { historyOfMember, mergeReplaced, type RecordSample, type Replaced } from '@quorate/storage';
 import { listed } from '@quorate/text-formats';
 import { knownCommitIndex } from '../directory/read-contents.ts';
 import type { Beginning } from '../directory/recovery-file.ts';
-import { type Copy, type Findings, historyOfCopy, memberAt, nameAt, urlsOf, withData } from './findings.ts';
+import {
+  type Copy,
+  type Findings,
+  historyOfCopy,
+  isAt,
+  memberAt,
+  nameAt,
+  nameOfMember,
+  urlsOf,
+  withData,
+} from './findings.ts';
 
 /** A cluster of which the command has seen data or a running member. */
 interface SeenCluster {
   readonly history: History;
   readonly members: readonly MemberInfo[];
+  readonly samples?: readonly RecordSample[] | undefined;
 }
 
 /** The data with which a new cluster begins. */
@@ -20,6 +31,7 @@ export interface Source extends SeenCluster {
 
 const seenIn = (copy: Copy): SeenCluster => ({
   history: historyOfCopy(copy),
+  samples: copy.contents.database?.samples,
   members: copy.contents.members.length > 0 ? copy.contents.members : (copy.contents.database?.members ?? []),
 });
 
@@ -40,12 +52,13 @@ export function planBeginning(findings: Findings, source: Source): { beginning: 
     const relation = relateHistories(history, source.history, contents);
     return history.revision !== 1 && relation.kind === 'diverged' && relation.evidence !== 'restore';
   };
-  const marksCompacted = isUnrelated(seenIn(own), ownContents) || seen.some((one) => isUnrelated(one));
+  const isDemanded = findings.marksCompacted === true || findings.saved?.moment.isReplaced === true;
+  const marksCompacted = isDemanded || isUnrelated(seenIn(own), ownContents) || seen.some((one) => isUnrelated(one));
   const { clusterId, instance } = source.history;
   const replaced = findReplaced(findings, [seenIn(own), ...seen, source]);
   return {
     beginning: { from: { clusterId, instance, fromRevision: source.committedRevision }, marksCompacted, replaced },
-    lines: describeReplaced(findings, replaced?.peerUrls ?? []),
+    lines: describeReplaced(findings, source, replaced?.peerUrls ?? []),
   };
 }
 
@@ -64,15 +77,16 @@ function findReplaced(findings: Findings, clusters: readonly SeenCluster[]): Rep
   if (peerUrls.length === 0) return atAddress.length > 0 ? replaced : undefined;
   const formers = clusters
     .filter(({ history, members }) => history.instance !== undefined || members.length > 0)
-    .map(({ history: { clusterId, instance, descent }, members }) => ({
+    .map(({ history: { clusterId, instance, descent }, members, samples }) => ({
       history: { clusterId, instance, descent: descent?.slice(-1) },
       memberIds: members.map(({ id }) => memberIdText(id)).sort(),
+      ...(instance === undefined && { samples }),
     }));
   return mergeReplaced(replaced, { clusters: formers, peerUrls });
 }
 
-function describeReplaced(findings: Findings, replacedUrls: readonly string[]): string[] {
-  const { own, others } = findings;
+function describeReplaced(findings: Findings, { members }: Source, replacedUrls: readonly string[]): string[] {
+  const { own, others, advertisedUrls } = findings;
   const namesOf = (urls: readonly string[]) => listed([...new Set(urls.map((url) => nameAt(findings, url)))]);
   const told = urlsOf(others).filter((url) => replacedUrls.includes(url));
   const mayRunEtcd = told.filter((url) => {
@@ -85,9 +99,16 @@ function describeReplaced(findings: Findings, replacedUrls: readonly string[]): 
     lines.push(`The new cluster replaces the cluster of ${namesOf(told)}. A former member stops when the two meet.`);
   if (mayRunEtcd.length > 0)
     lines.push(
-      `${namesOf(mayRunEtcd)} may run etcd, which does not stop by itself. Stop etcd by hand, and disable it.`,
+      `If etcd runs on ${namesOf(mayRunEtcd)}, stop it by hand and disable it, because etcd may not stop by itself.`,
     );
-  if (others.length - told.length > 1)
+  // The flags of the first member of a cluster that has grown name no other member, as those of a drill do.
+  const self = memberAt(members, advertisedUrls);
+  const unasked = self && members.filter((member) => member !== self && !isAt(member, urlsOf(others)));
+  if (told.length === 0 && unasked?.length)
+    lines.push(
+      `The data also lists ${listed(unasked.map(nameOfMember))}. If these members run or return, two clusters serve. Unless this is a drill, add --stop-former-members.`,
+    );
+  else if (others.length - told.length > 1)
     lines.push(
       'Members that start with their old files serve a second cluster. If the new cluster replaces them, add --stop-former-members.',
     );

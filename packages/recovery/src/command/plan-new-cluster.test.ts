@@ -125,7 +125,7 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   [
     'jumps if the list has another member',
     [copy({ members: listOf(2) })],
-    /^continue forces revision=1000000005: [^|]*data \| [^|]*$/,
+    /^continue forces revision=1000000005: [^|]*data \| [^|]*\| The data also lists m2[^|]*$/,
   ],
   [
     'jumps if the log may lack entries',
@@ -140,7 +140,7 @@ const rows: readonly (readonly [string, Given, RegExp])[] = [
   [
     'names no loss for a member with an older log',
     [copy(), [running(2, { last: { index: 9, term: 2 } })]],
-    /the only one of the cluster \| The revision jumps [^|]*\| The new cluster replaces [^|]*\| m2 may run etcd[^|]*$/,
+    /the only one of the cluster \| The revision jumps [^|]*\| The new cluster replaces [^|]*\| If etcd runs on m2[^|]*$/,
   ],
   [
     'starts no cluster beside another history that serves',

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ContentComparison, type Descent, mvccpb } from '@quorate/api';
-import { latin1ToBytes } from '@quorate/base';
+import { crc32c, latin1ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { compareContents, type Records } from './compare-contents.ts';
+import { compareContents, compareSamples, type Records } from './compare-contents.ts';
 
 /**
  * Each word is a revision, from 2: `a1` puts a value, `-a` deletes a key, `.` is a record that a compaction has
@@ -23,7 +23,7 @@ function recordsOf(text: string, descent: Descent = []): Records {
     compactRevision: compacted < 0 ? 0 : compacted + 2,
     reader: {
       get: () => undefined,
-      getRevision: (main, _, isTombstone) =>
+      getRevision: (main, _, isTombstone = false) =>
         records.find((one) => one.main === main && one.isTombstone === isTombstone)?.bytes,
       scanRevisions: (from, _, to, visit) =>
         void records.every(
@@ -59,4 +59,14 @@ test('the comparison of contents ends at the revision of a restore', async () =>
   const restored = recordsOf('a1 b1 . x1', [{ fromRevision: 3, revision: 4 }]);
   assert.equal(await compareContents(new ManualClock(), recordsOf('a1 b1 c1 d1'), restored), 'equal');
   assert.equal(await compareContents(new ManualClock(), recordsOf('a1 b2 c1 d1'), restored), 'different');
+});
+
+test('samples show common records, other records, or nothing', () => {
+  const samples = [2, 3].map(
+    (main) => [main, 0, crc32c(0, recordsOf('a1 b1').reader.getRevision(main, 0) ?? assert.fail())] as const,
+  );
+  const found = ['a1', '. b1 a2!', 'a1 b2', 'a1 -a', '. . a2 b2!'].map((text) =>
+    compareSamples(recordsOf(text), samples),
+  );
+  assert.deepEqual(found, ['overlapping', 'overlapping', 'different', 'different', 'unknown']);
 });

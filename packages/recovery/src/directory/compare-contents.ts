@@ -1,8 +1,8 @@
 import { type ContentComparison, DecodeError, type History, sharedRevision } from '@quorate/api';
-import { type Clock, CodedError, equalBytes } from '@quorate/base';
+import { type Clock, CodedError, crc32c, equalBytes } from '@quorate/base';
 import { Database, type DatabaseDeps, Slice } from '@quorate/bbolt';
-import { isRestoreMarker, KeyValueFields } from '@quorate/state-machine';
-import { type BackendReader, CommittedReader } from '@quorate/storage';
+import { isRestoreMarker, KeyValueFields, type MvccStore } from '@quorate/state-machine';
+import { type BackendReader, CommittedReader, type RecordSample } from '@quorate/storage';
 import { compactRevisionOf, currentRevisionOf, descentOf } from './database-overview.ts';
 import { KeySet } from './key-set.ts';
 
@@ -58,6 +58,26 @@ async function findRecords(
   const isComplete = other.compactRevision <= revision;
   return isDifferent || (isComplete && lacking.size > 0) ? 'different' : common;
 }
+
+/** Compares a copy with some records of another copy. */
+export function compareSamples(
+  { history, compactRevision, reader }: Records,
+  samples: readonly RecordSample[],
+): ContentComparison {
+  const matches = samples.flatMap(([main, sub, checksum]) => {
+    const record = reader.getRevision(main, sub);
+    if (record !== undefined) return crc32c(0, record) === checksum;
+    return main > compactRevision && main <= history.revision ? false : [];
+  });
+  if (matches.length === 0) return 'unknown';
+  return matches.includes(false) ? 'different' : 'overlapping';
+}
+
+export const recordsOfStore = (store: MvccStore): Records => ({
+  history: { descent: store.descent, revision: store.currentRevision },
+  compactRevision: store.compactRevision,
+  reader: store.backend,
+});
 
 /** Opens a database file or a snapshot without changing it. */
 export async function withRecords<Result>(

@@ -10,6 +10,7 @@ import {
   descentKey,
   isRevisionKey,
   MetaKey,
+  type RecordSample,
   tombstoneKeyBytes,
 } from '@quorate/storage';
 import { KeySet } from './key-set.ts';
@@ -34,6 +35,8 @@ export interface DatabaseOverview {
   readonly liveKeys?: number;
   /** It comes with `liveKeys`. Before the first compaction, it is etcd's hash of the keys at the revision. */
   readonly hashOfRecords?: number;
+  /** They come with `liveKeys`: the puts at doubling distances from the oldest put. */
+  readonly samples?: readonly RecordSample[];
 }
 
 export async function describeDatabase(
@@ -130,13 +133,19 @@ async function scanRecords(transaction: ReadTransaction, clock: Clock) {
   const cursor = transaction.scan(bucketNameBytes[BucketId.key] as Uint8Array)?.cursor();
   let hashOfRecords = crc32c(0, latin1ToBytes('key'));
   if (cursor === undefined) return { liveKeys: 0, hashOfRecords };
+  const samples: RecordSample[] = [];
+  let puts = 0;
   for (let found = cursor.first(); found; found = cursor.next()) {
     const { keyLength, value = emptyBytes } = cursor;
     hashOfRecords = crc32c(crc32c(hashOfRecords, cursor.key, 0, keyLength), value);
     fields.read(value);
     if (keyLength === tombstoneKeyBytes) keys.delete(value, fields.keyStart, fields.keyEnd);
-    else if (!isRestoreMarker(value)) keys.add(value, fields.keyStart, fields.keyEnd);
+    else if (!isRestoreMarker(value)) {
+      keys.add(value, fields.keyStart, fields.keyEnd);
+      if (++puts === 2 ** samples.length)
+        samples.push([readUint64BE(cursor.key, 0), readUint64BE(cursor.key, 9), crc32c(0, value)]);
+    }
     if (slice.spent()) await slice.rest();
   }
-  return { liveKeys: keys.size, hashOfRecords };
+  return { liveKeys: keys.size, hashOfRecords, samples };
 }

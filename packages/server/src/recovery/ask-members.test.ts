@@ -234,7 +234,7 @@ test('etcd shows its majority by a read, and its revision by a hash', async () =
 test('only the members and the keys of etcd can show that it has another history', () => {
   const files = (changes: Partial<Contents> = {}) => filesWith({ instance: unknownInstance, ...changes });
   const compacted = files({ database: databaseWith({ compactRevision: 5 }) });
-  const otherKeys = /other keys, or lacks a compaction/;
+  const otherKeys = /other keys at revision 10, or lacks a compaction/;
   /** Gives the current hash, and then this result for the earlier revision. */
   const later = (earlier: () => ReturnType<PeerClient['hashKeys']>, revision = 12): PeerClient => {
     const peer = etcd({ revision });

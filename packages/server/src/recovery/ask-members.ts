@@ -154,7 +154,9 @@ async function objectionTo(files: Copy, peer: Answers): Promise<string | undefin
   if (isListed && hasServedIn(files.contents.members, files) && !hasServedIn(peer.members, files))
     return 'this member has never served in that history';
   const relation = relateHistories(own, history, await compareKeys(files, peer));
-  return relation.kind === 'diverged' ? 'it has other keys, or lacks a compaction of this directory' : undefined;
+  return relation.kind === 'diverged'
+    ? `it has other keys at revision ${committedKeysOf(files)?.revision}, or lacks a compaction of this directory`
+    : undefined;
 }
 
 /** Applies the rules by which a starting member adopts the instance of another member. */

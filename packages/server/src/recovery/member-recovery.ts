@@ -34,6 +34,7 @@ import {
   listCopies,
   loadKeys,
   measureFiles,
+  memberAt,
   namesIn,
   ownerOf,
   type Plan,
@@ -129,6 +130,7 @@ export interface MemberRecoveryOptions {
   readonly isWithoutBackup?: boolean;
   /** The operator confirms that a new cluster replaces all members that the flags or the data name. */
   readonly stopsFormerMembers?: boolean;
+  readonly marksCompacted?: boolean;
   /** A backup shows that clients may have seen this revision. */
   readonly savedRevision?: number | undefined;
   /** The salvage writes this new data directory, and changes no other. */
@@ -172,8 +174,7 @@ export class MemberRecovery {
     if (verdict.readsBackup !== undefined) {
       this.saved = await this.readBackup(verdict.readsBackup.compares);
       // The backup may name further members.
-      if (this.options.stopsFormerMembers === true) return this.gatherFindings();
-      return { ...findings, saved: this.saved, ownContents: this.ownContents };
+      return this.gatherFindings();
     }
     if (verdict.salvages === undefined) return findings;
     this.salvaged = await this.salvage(verdict.salvages, findings.choice).catch((error: unknown) => {
@@ -206,7 +207,10 @@ export class MemberRecovery {
     const work = state.kind === 'incomplete' ? state.progress?.work : undefined;
     const join = 'join' in state ? state.join : work?.kind === 'rejoin' ? work.join : undefined;
     const restored = choice?.kind === 'snapshot' ? choice.copy : this.saved?.copy;
-    const formerMembers = stopsFormerMembers ? (restored?.contents.database?.members ?? []) : [];
+    const listed = restored?.contents.database?.members ?? [];
+    // Only `--keep` can begin a drill. With `--backup`, a member that the backup lists recovers its own cluster.
+    const isRecovery = choice === undefined && memberAt(listed, advertised) !== undefined;
+    const formerMembers = stopsFormerMembers || isRecovery ? listed : [];
     const urls = [
       ...(choice?.kind === 'cluster' ? [choice.url] : []),
       ...otherPeerUrls(config),
@@ -235,6 +239,7 @@ export class MemberRecovery {
       wantsSalvage: this.wantsSalvage(subject),
       backupName: this.options.backup?.name,
       stopsFormerMembers,
+      marksCompacted: this.options.marksCompacted === true,
       saved: this.saved,
       ownContents: this.ownContents,
       salvagedMoment: this.salvagedMoment,

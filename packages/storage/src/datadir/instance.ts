@@ -62,7 +62,7 @@ export function areCompatible(one: Instance, other: Instance): boolean {
 const originTexts = {
   founded: 'founded empty',
   restored: 'restored',
-  forced: 'begun by --force-new-cluster',
+  forced: 'continued from one member',
   upgraded: 'older than its id',
   joined: 'copied from other members',
   unknown: 'its directory has no valid file quorate.instance, as after etcd',

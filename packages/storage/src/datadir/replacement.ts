@@ -1,11 +1,15 @@
 import { descentFromText, type History } from '@quorate/api';
 
+/** The revision of a put, and the CRC-32C of its record. */
+export type RecordSample = readonly [main: number, sub: number, checksum: number];
+
 /** A cluster that a recovery has replaced. */
 export interface FormerCluster {
   /** Its descent has only the last restore. */
   readonly history: History;
-  /** The hexadecimal ids of its members. They identify a cluster whose instance id is unknown. */
+  /** The hexadecimal ids of its members. With the samples, they identify a cluster whose instance id is unknown. */
   readonly memberIds: readonly string[];
+  readonly samples?: readonly RecordSample[] | undefined;
 }
 
 /** The clusters that a recovery has replaced, and the peer URLs of their other members. */
@@ -48,9 +52,12 @@ const historyFromJson = ({ clusterId, instance, descent }: History): History => 
 /** @throws TypeError if the parsed JSON has another shape */
 export const replacedFromJson = ({ clusters, peerUrls }: Replaced): Replaced =>
   mergeReplaced(undefined, {
-    clusters: clusters.map(({ history, memberIds }) => ({
+    clusters: clusters.map(({ history, memberIds, samples }) => ({
       history: historyFromJson(history),
       memberIds: memberIds.map(String),
+      samples: samples?.filter(
+        (sample) => sample.length === 3 && sample.every((one) => Number.isSafeInteger(one) && one >= 0),
+      ),
     })),
     peerUrls: peerUrls.map(String),
   });

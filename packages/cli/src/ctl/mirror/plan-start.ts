@@ -39,9 +39,15 @@ export const isFutureRevision = (error: unknown): boolean =>
 
 /**
  * Chooses where the mirror begins. It changes nothing.
+ * @param checkNoRival is called if the position has another history than the source
  * @throws ExitError if the operator must choose
  */
-export async function planStart(sides: Sides, stored: Position | undefined, options: StartOptions): Promise<StartPlan> {
+export async function planStart(
+  sides: Sides,
+  stored: Position | undefined,
+  options: StartOptions,
+  checkNoRival: () => Promise<void>,
+): Promise<StartPlan> {
   const { firstRevision, unknownKeys } = options;
   const { header, count: keys } = await count(sides.source);
   const source = {
@@ -50,6 +56,7 @@ export async function planStart(sides: Sides, stored: Position | undefined, opti
   };
   const contents = stored && (await compareContents(sides.source, stored));
   const isDiverged = stored !== undefined && relateHistories(stored.source, source, contents).kind === 'diverged';
+  if (isDiverged) await checkNoRival();
   const copiedFrom = Math.min(firstRevision, stored === undefined || isDiverged ? Infinity : stored.copiedFrom);
   const flags = { firstRevision, copiedFrom };
   if (firstRevision > 0 && (stored?.firstRevision !== firstRevision || stored.source.revision < firstRevision)) {
@@ -63,14 +70,13 @@ export async function planStart(sides: Sides, stored: Position | undefined, opti
   const position = { source, keys, ...flags };
   const file = stored === undefined ? await options.readStateFile() : undefined;
   if (file !== undefined) return { position, stale: await staleInFile(sides, source, file, unknownKeys) };
-  // Without a position key, each start is a first start, so `delete` could otherwise never apply.
-  const isFirstStart = stored === undefined && (sides.positionKey !== undefined || unknownKeys !== 'delete');
-  if (isFirstStart || unknownKeys === 'keep') return { position, stale: [] };
+  // A first start keeps the keys of other clients, as etcd's mirror does.
+  if (unknownKeys === 'keep' || (stored === undefined && unknownKeys !== 'delete')) return { position, stale: [] };
   const extras: Uint8Array[] = [];
   for await (const [original, copy] of pairsOf(sides, source.revision, rejectDenied))
     if (original === undefined && copy !== undefined) extras.push(Buffer.from(copy.key));
   const cause = isDiverged
-    ? 'The source was emptied, restored or replaced since the mirror has last copied from it'
+    ? 'The source was emptied, restored or replaced since the mirror has last copied from it, or a mirror of another source has the same --position-key'
     : "The source has compacted the changes after the mirror's position, so it may have deleted these keys";
   return { position, stale: choose(extras, unknownKeys, cause) };
 }

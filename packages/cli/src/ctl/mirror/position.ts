@@ -49,6 +49,11 @@ function decode(value: Uint8Array | undefined): Stored | undefined {
   return stored?.quorateMirror === version ? stored : undefined;
 }
 
+function writerOf(value: Uint8Array | undefined): bigint | undefined {
+  const writer = decode(value)?.writer;
+  return writer === undefined ? undefined : BigInt(writer);
+}
+
 /** The destination was restored, or another process has written the position. */
 export class PositionChangedError extends Error {
   /** The lease of the process that has written the current value. */
@@ -56,8 +61,7 @@ export class PositionChangedError extends Error {
 
   constructor(value: Uint8Array | undefined) {
     super('the position in the destination has changed, as after a restore');
-    const writer = decode(value)?.writer;
-    this.writer = writer === undefined ? undefined : BigInt(writer);
+    this.writer = writerOf(value);
   }
 }
 
@@ -81,6 +85,11 @@ export class Destination {
     this.client = client;
     this.options = options;
     this.position = remembered;
+  }
+
+  /** The lease of the process that has written the expected value. */
+  get writer(): bigint | undefined {
+    return writerOf(this.expected);
   }
 
   /** Reads the position, and expects its value from now on. */

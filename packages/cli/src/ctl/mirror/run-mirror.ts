@@ -1,6 +1,7 @@
 import { messageOf } from '@quorate/base';
 import { sleep } from '@quorate/base/node';
 import { type Client, CompactedError } from '@quorate/client';
+import { ExitError, exitCodes } from '../../command-line/command.ts';
 import { Copier } from './copier.ts';
 import { isFutureRevision, planStart, type StartOptions } from './plan-start.ts';
 import { Destination, PositionChangedError } from './position.ts';
@@ -31,7 +32,9 @@ export async function runMirror(
     destination = new Destination(target.client, settings, destination?.position);
     let hasPlan = false;
     try {
-      const { position, stale } = await planStart(sides, await destination.load(), options);
+      const stored = await destination.load();
+      const { writer } = destination;
+      const { position, stale } = await planStart(sides, stored, options, () => checkNoRival(target.client, writer));
       hasPlan = true;
       await new Copier({ sides, destination, onCopied }, { position, operationsMax }).run(stale, signal);
     } catch (error) {
@@ -46,6 +49,19 @@ export async function runMirror(
         while (await isRunning(target.client, writer)) await sleep(pauseMs);
       } else warn(`${messageOf(error)}; the mirror compares the keys again`);
     }
+  }
+}
+
+/** Mirrors of different sources have one default key if their endpoints look alike, as `localhost` does. */
+async function checkNoRival(client: Client, writer: bigint | undefined): Promise<void> {
+  // The lease of a process that has died ends within its TTL.
+  for (let waitedMs = 0; await isRunning(client, writer); waitedMs += pauseMs) {
+    if (waitedMs > (writerTtlSeconds + 2) * 1000)
+      throw new ExitError(
+        exitCodes.failure,
+        'a running mirror of another source keeps its position in the same key. Nothing was changed. Give this mirror its own --position-key',
+      );
+    await sleep(pauseMs);
   }
 }
 

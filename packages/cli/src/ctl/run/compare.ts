@@ -6,16 +6,18 @@ import { goQuote } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { bytesOf } from '../../command-line/words.ts';
 import { connectDestination } from '../destination.ts';
+import { isPosition } from '../mirror/position.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
 import { type KeySource, leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
 import { keyPairs } from '../transfer/key-pairs.ts';
 import { warn, writeKeys } from '../transfer/write-keys.ts';
 
-/** Yields the keys without their prefix. */
+/** Yields the keys without their prefix. The position of a mirror is no difference. */
 async function* relativeKeys(source: KeySource): AsyncGenerator<StoredKey, undefined> {
   for await (const page of pagesOf(source)) {
-    for (const { key, value, lease } of page) yield { key: key.subarray(source.prefix.length), value, lease };
+    for (const { key, value, lease } of page)
+      if (!isPosition(value)) yield { key: key.subarray(source.prefix.length), value, lease };
   }
 }
 

@@ -17,6 +17,9 @@ const stateFile = `{"version":1,"revision":3,"isComplete":true}
 ["ETJE3FPrcN7AA9Dd","1HNeOiZeFu7gP1lx",7]
 ["cut`;
 
+import { runProgram } from '../../command-line/testing/run-program.ts';
+import { runCtl } from '../main.ts';
+
 for (const kind of ['quorate', 'etcd37'] as const) {
   const options = { skip: kind !== 'quorate' && skipWithout(serverProgram(kind), toolProgram('etcdutl', '3.7')) };
 
@@ -28,7 +31,7 @@ for (const kind of ['quorate', 'etcd37'] as const) {
       await target.put('k/before', '1');
       for (const key of ['k/a', 'k/deleted', 'k/again', 'k/missing']) await source.put(key, '1');
       await compact();
-      await mirrorOnce('--unknown-keys=delete');
+      await mirrorOnce();
       await source.delete('k/again');
       await mirrorOnce();
       for (const key of ['k/later', 'k/again']) await target.put(key, '1');
@@ -304,6 +307,27 @@ test('of two processes of one mirror, only one writes, and the other continues w
   await whenCopied();
   assert.equal((await target.get('k/counter'))?.version, before + 21);
   assert.ok(![undefined, lease].includes((await target.get('k/leased'))?.lease));
+});
+
+test('a mirror leaves the position of a running mirror of another source alone', async (t) => {
+  const [{ members, target, start, whenCopied }, other] = await Promise.all([setUp(t), setUp(t)]);
+  const flags = ['--position-key=position', '--unknown-keys=delete'];
+  start({ flags });
+  await whenCopied();
+  const second = other.start({ flags, to: members.target.url });
+  assert.equal(await second.expectExit(), 1);
+  assert.match(second.stderr, /a running mirror of another source.*--position-key/);
+  assert.deepEqual(await keysOf(target), ['~']);
+  await whenCopied();
+  const diff = ['diff', '', `--endpoints=${members.source.url}`, `--dest-endpoints=${members.target.url}`];
+  assert.equal((await runProgram((program) => runCtl('ctl', diff, program))).code, 0);
+});
+
+test('a first start deletes foreign keys only with --unknown-keys=delete', async (t) => {
+  const { target, mirrorOnce } = await setUp(t);
+  await target.put('k/foreign', '');
+  await mirrorOnce('--unknown-keys=delete');
+  assert.deepEqual(await keysOf(target), ['~']);
 });
 
 test('a mirror reads an existing state file once', async (t) => {

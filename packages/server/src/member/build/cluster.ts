@@ -1,3 +1,4 @@
+import { compareSamples, recordsOfStore } from '@quorate/recovery';
 import { readBarrier } from '@quorate/replica/core';
 import { makeMemberId } from '@quorate/state-machine';
 import { historyOfMember } from '@quorate/storage';
@@ -168,6 +169,7 @@ function buildSuccessorCheck(context: PartContext, member: ReturnType<typeof his
       descent: member.descent(),
       revision: member.revision(),
     }),
+    compareSamples: (samples) => compareSamples(recordsOfStore(context.state.store), samples),
     hasPendingRequests: hasPendingRequests(member),
   });
   const { electionMs, dataDir } = config;

@@ -23,6 +23,8 @@ export class FormerMembers {
   private readonly electionMs: number;
   private readonly warnings: RateLimitedLogger;
   private readonly askedUrls = new Set<string>();
+  /** The members at these URLs run an earlier build, which ignores the notice. */
+  private readonly ignoringUrls = new Set<string>();
   private timer: Timer | undefined;
   private isStopped = false;
 
@@ -52,13 +54,13 @@ export class FormerMembers {
     return { descent: descent(), ...(replaced && { replaced, peerUrl: cluster.member(memberId)?.peerUrls[0] }) };
   }
 
-  /** Tells the sender of a request at once if its instance was replaced. @returns whether it was */
+  /** Tells the sender of a request at once if its instance was replaced. @returns whether the notice stops it */
   tellSender({ id }: Instance, urls: readonly string[]): boolean {
     const { clusters = [], peerUrls = [] } = this.deps.instance.record.replaced ?? {};
     const isFormer = id !== undefined && clusters.some(({ history }) => history.instance === id);
     const formerUrls = isFormer ? urls.filter((url) => peerUrls.includes(url)) : [];
     for (const url of formerUrls) void this.tell(url);
-    return formerUrls.length > 0;
+    return formerUrls.some((url) => !this.ignoringUrls.has(url));
   }
 
   private async tell(url: string): Promise<void> {
@@ -68,7 +70,9 @@ export class FormerMembers {
     const timeoutMs = this.electionMs + dialSlackMs;
     try {
       const report = await askInstance(this.deps, url, timeoutMs, { catchesUp: false, samples: [], ...this.notice() });
-      if (report === undefined) await this.warnOfEtcd(url, replaced, timeoutMs);
+      if (report?.descent !== undefined) return;
+      if (report !== undefined) this.ignoringUrls.add(url);
+      await this.warnOfMember(url, replaced, timeoutMs);
     } catch {
       // The member has not returned.
     } finally {
@@ -76,11 +80,11 @@ export class FormerMembers {
     }
   }
 
-  private async warnOfEtcd(url: string, { clusters }: Replaced, timeoutMs: number): Promise<void> {
+  private async warnOfMember(url: string, { clusters }: Replaced, timeoutMs: number): Promise<void> {
     const { members } = await this.deps.peerClient.members(url, timeoutMs);
     const id = members.find(({ peerUrls }) => peerUrls.includes(url))?.id;
     if (id === undefined || !clusters.some(({ memberIds }) => memberIds.includes(memberIdText(id)))) return;
-    this.warnings.warn(url, 'etcd runs a member of the cluster that this cluster has replaced', {
+    this.warnings.warn(url, 'a member of the replaced cluster runs etcd or an earlier build, and may not stop', {
       'peer-url': url,
       advice: 'Stop that member by hand, because it may serve a second cluster.',
     });

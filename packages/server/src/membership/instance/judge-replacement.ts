@@ -1,6 +1,13 @@
-import { type History, likelyKinship, type MemberInfo, mayBeSameHistory, relateHistories } from '@quorate/api';
+import { type ContentComparison, type History, likelyKinship, type MemberInfo, relateHistories } from '@quorate/api';
 import { type Cluster, hasServed, memberIdFromText } from '@quorate/state-machine';
-import { type FormerCluster, historyOfMember, type Instance, isBeginning, type Successor } from '@quorate/storage';
+import {
+  type FormerCluster,
+  historyOfMember,
+  type Instance,
+  isBeginning,
+  type RecordSample,
+  type Successor,
+} from '@quorate/storage';
 import type { Introduction } from './instance-protocol.ts';
 
 /** What a member knows about itself. */
@@ -12,6 +19,7 @@ export interface OwnView {
   readonly instance: Instance;
   readonly history: History;
   readonly cluster: Pick<Cluster, 'members' | 'member' | 'isRemoved'>;
+  readonly compareSamples: (samples: readonly RecordSample[]) => ContentComparison;
   /** The log has requests that the member has not applied. The cluster may have acknowledged them. */
   readonly hasPendingRequests: boolean;
 }
@@ -22,20 +30,24 @@ export function findRecovered(own: OwnView, sender: Introduction): Successor | u
   if (replaced === undefined || peerUrl === undefined) return undefined;
   if (own.instance.id !== undefined && own.instance.id === sender.instance.id) return undefined;
   // A cluster at other addresses may have a copy of the replaced data, as the original of a clone has.
-  const isMeant =
-    own.peerUrls.some((url) => replaced.peerUrls.includes(url)) ||
-    own.cluster.members.some(({ id, peerUrls }) => id !== own.memberId && peerUrls.includes(peerUrl));
-  if (!isMeant || !replaced.clusters.some((former) => isOwnCluster(own, former))) return undefined;
+  const listsSender = own.cluster.members.some(({ id, peerUrls }) => id !== own.memberId && peerUrls.includes(peerUrl));
+  if (!listsSender && !own.peerUrls.some((url) => replaced.peerUrls.includes(url))) return undefined;
+  if (!replaced.clusters.some((former) => isOwnCluster(own, former, listsSender))) return undefined;
   const history = historyOfMember(sender);
   const isKept = !own.hasPendingRequests && likelyKinship(relateHistories(own.history, history)) === 'continued';
   return { cause: 'recovery', peerUrl, history: { ...history, revision: undefined }, lacksWrites: !isKept };
 }
 
-function isOwnCluster({ instance, history, cluster }: OwnView, former: FormerCluster): boolean {
-  if (!mayBeSameHistory(former.history, { ...history, descent: history.descent?.slice(-1) })) return false;
+function isOwnCluster(own: OwnView, former: FormerCluster, listsSender: boolean): boolean {
+  const { instance, history, cluster } = own;
+  const contents = own.compareSamples(former.samples ?? []);
+  const relation = relateHistories(former.history, { ...history, descent: history.descent?.slice(-1) }, contents);
+  if (relation.kind === 'diverged' || relation.restored !== undefined) return false;
   if (instance.id !== undefined && instance.id === former.history.instance) return true;
-  // The ids of members are hashes of flags, so a cluster that has just begun may have them too.
+  // The ids of members are hashes of flags, so a later cluster at the same addresses has them too. Common records speak
+  // against that. So does a sender that occupies the address of a member.
   if (isBeginning(instance) || instance.origin === 'joined') return false;
+  if (likelyKinship(relation) === undefined && !listsSender) return false;
   const ids = former.memberIds.map((text) => memberIdFromText(text) ?? 0n);
   return ids.length > 1 && ids.every((id) => cluster.member(id) !== undefined || cluster.isRemoved(id));
 }

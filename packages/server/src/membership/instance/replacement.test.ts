@@ -1,7 +1,7 @@
 // Lets member 1 learn that its cluster was replaced, or tell that to former members.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MemberInfo } from '@quorate/api';
+import type { ContentComparison, MemberInfo } from '@quorate/api';
 import { messageOf, silentLogger } from '@quorate/base';
 import { double, ManualClock } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
@@ -29,6 +29,7 @@ function clusterOf(ids: readonly number[], removedId?: bigint): OwnView['cluster
 const [a, b] = ['a'.repeat(16), 'b'.repeat(16)];
 const own: OwnView = {
   ...{ memberId: 1n, name: 'm1', peerUrls: [urlOf(1)], cluster: clusterOf([1, 2, 3]), hasPendingRequests: false },
+  compareSamples: () => 'unknown',
   instance: { origin: 'founded', id: a },
   history: { clusterId: '7', instance: a, descent: [], revision: 5 },
 };
@@ -46,6 +47,8 @@ const fromFile = (memberIds = ['1', '2', '3']): Partial<Introduction> => ({
   replaced: { ...replaced, clusters: [{ history: { descent: [] }, memberIds }] },
 });
 const withInstance = (instance: Instance) => ({ instance, history: { ...own.history, instance: instance.id } });
+const withRecords = (found: ContentComparison) => ({ compareSamples: () => found });
+const movedFile = { ...fromFile(), peerUrl: urlOf(5) };
 const elsewhere = { peerUrls: [urlOf(4)] };
 
 const cases: Record<string, readonly [Partial<OwnView>, Partial<Introduction>, lacksWrites: boolean | undefined]> = {
@@ -55,6 +58,9 @@ const cases: Record<string, readonly [Partial<OwnView>, Partial<Introduction>, l
   'stops if it lists the sender, although the sender does not know its address': [elsewhere, {}, false],
   'stops if it knows all members of a restored file': [{}, fromFile(), true],
   'stops if its cluster has removed a member of that file': [{ cluster: clusterOf([1, 3], 2n) }, fromFile(), true],
+  'stops for a sender at a new address that has its records': [withRecords('overlapping'), movedFile, true],
+  'ignores a sender at a new address without common records': [{}, movedFile, undefined],
+  'ignores a file with other records': [withRecords('different'), fromFile(), undefined],
   'ignores a copy of its data at other addresses': [elsewhere, { peerUrl: urlOf(5) }, undefined],
   'ignores a restore that replaces nothing': [{}, { replaced: undefined }, undefined],
   'ignores the replacement of another instance': [withInstance({ origin: 'founded', id: 'c' }), {}, undefined],
@@ -164,7 +170,7 @@ for (const [name, [stranger, stops]] of Object.entries(strangers))
 
 test('a recovered member tells each former member that it does not list, and warns of etcd', async () => {
   const [clock, told, warned] = [new ManualClock(), [] as string[], [] as unknown[]];
-  const states = new Map<string, 'quorate' | 'etcd'>();
+  const states = new Map<string, 'quorate' | 'etcd' | 'earlier'>();
   const former = new FormerMembers(
     {
       ...{ clock, memberId: 3n, clusterId: 8n, cluster: clusterOf([3, 4]), descent: () => recovered.descent },
@@ -178,6 +184,7 @@ test('a recovered member tells each former member that it does not list, and war
         async instance(url, text) {
           if (!states.has(url)) throw new Error('refused');
           if (states.get(url) === 'etcd') return undefined;
+          if (states.get(url) === 'earlier') return reportText({ descent: undefined });
           told.push(`${url} by ${findRecovered(own, decodeInstanceRequest(text))?.peerUrl}`);
           return reportText();
         },
@@ -194,6 +201,11 @@ test('a recovered member tells each former member that it does not list, and war
   assert.deepEqual([told.splice(0), warned], [[`${urlOf(1)} by ${urlOf(3)}`], []]);
   await clock.advanceAsync(4000);
   assert.deepEqual([told.splice(0), warned], [[`${urlOf(1)} by ${urlOf(3)}`], [urlOf(2)]]);
+  // An earlier build stops only for a removal, so its requests must get through.
+  states.set(urlOf(1), 'earlier');
+  await clock.advanceAsync(4000);
+  assert.deepEqual([tell(own.instance, 1), warned.includes(urlOf(1))], [false, true]);
+  states.set(urlOf(1), 'quorate');
   former.stop();
   await clock.advanceAsync(10_000);
   assert.deepEqual(told, []);
