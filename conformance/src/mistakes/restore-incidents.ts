@@ -141,7 +141,9 @@ async function restoreSnapshotUnderWatcher(site: BackupSite): Promise<void> {
     await killAll(cluster);
     for (const machine of cluster) await replaceVolume(machine);
     const flags = cluster.length > 1 ? await printedBump(site, snapshotRestore(file, cluster[0], cluster)) : '';
-    for (const machine of cluster) await succeed(site, `${snapshotRestore(file, machine, cluster)} ${flags}`);
+    // etcd cannot see the gap of a restore.
+    const mark = site.kind === 'quorate' ? '' : '--mark-compacted';
+    for (const machine of cluster) await succeed(site, `${snapshotRestore(file, machine, cluster)} ${flags} ${mark}`);
     await startRestored(cluster);
     const revisions = await Promise.all(cluster.map(revisionOf));
     assert.ok(new Set(revisions).size === 1 && Math.min(...revisions) > seen, `${revisions} follow ${seen}`);
