@@ -179,7 +179,14 @@ async function restoreOnlyOneMember(site: BackupSite): Promise<void> {
   await write(first, 'later');
   await replaceVolume(first);
   const command = snapshotRestore(file, first, cluster);
-  await succeed(site, `${command} ${await printedBump(site, command)}`);
+  const bump = await printedBump(site, command);
+  // With a gap, the member has other ids, so that it rejects members which were restored with a compaction.
+  await succeed(site, `${command} ${bump}`);
+  first.start();
+  await first.expectLog(/cluster ID mismatch/);
+  assert.equal(await first.isHealthy(), false);
+  await replaceVolume(first);
+  await succeed(site, `${command} ${bump} --mark-compacted`);
   first.start();
   await first.expectLog(/was restored from a backup, but other members still run/);
   assert.equal(await first.server?.child.expectExit(), 1);

@@ -103,7 +103,7 @@ async function settle(deps: NewMemberDeps, invocation: Invocation, path: string,
   const lacksBump = givenBump === undefined && hasPeers(flags);
   if (lacksBump && isOwnName(invocation))
     throw badArguments(
-      `all members need the same new revision, above that of any earlier restore. Nothing is restored. Add this flag here and for each other member, and also --mark-compacted if a member runs etcd:\n  --bump-revision=${chosenBump}`,
+      `all members need the same new revision, above that of any earlier restore. Nothing is restored. If any member runs etcd, all members also need --mark-compacted. Add this flag here and for each other member:\n  --bump-revision=${chosenBump}`,
     );
   // etcd's tests restore several members without a bump.
   const bumpRevision = givenBump ?? (lacksBump ? revisionGap : chosenBump);
