@@ -234,7 +234,7 @@ test('etcd shows its majority by a read, and its revision by a hash', async () =
 test('only the members and the keys of etcd can show that it has another history', () => {
   const files = (changes: Partial<Contents> = {}) => filesWith({ instance: unknownInstance, ...changes });
   const compacted = files({ database: databaseWith({ compactRevision: 5 }) });
-  const otherKeys = /other keys at revision 10, or lacks a compaction/;
+  const [otherKeys, lacksCompaction] = [/other keys at revision 10$/, /lacks the compaction at revision 5$/];
   /** Gives the current hash, and then this result for the earlier revision. */
   const later = (earlier: () => ReturnType<PeerClient['hashKeys']>, revision = 12): PeerClient => {
     const peer = etcd({ revision });
@@ -261,8 +261,8 @@ test('only the members and the keys of etcd can show that it has another history
     ['a member that may catch up', etcd({ revision: 9, hash: 2, hasMajority: false }), files()],
     ['a later compaction', etcd({ hash: 2, compactRevision: 1 }), files()],
     ['the same compaction', etcd({ hash: 2, compactRevision: 5 }), compacted],
-    ['an earlier compaction', etcd({ compactRevision: 4 }), compacted, otherKeys],
+    ['an earlier compaction', etcd({ compactRevision: 4 }), compacted, lacksCompaction],
     ['a compaction that may be applied later', etcd({ hash: 2, hasMajority: false }), compacted],
-    ['later revisions without the compaction', etcd({ revision: 11, hasMajority: false }), compacted, otherKeys],
+    ['later revisions without the compaction', etcd({ revision: 11, hasMajority: false }), compacted, lacksCompaction],
   ]);
 });

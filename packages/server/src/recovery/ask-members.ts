@@ -117,17 +117,22 @@ interface Answers extends MemberPeer {
 }
 
 /** A running member tells only a hash of its keys, which depends on its compactions. */
-async function compareKeys(files: Copy, { hasMajority, hash, askHash }: Answers): Promise<ContentComparison> {
+async function compareKeys(
+  files: Copy,
+  { hasMajority, hash, askHash }: Answers,
+): Promise<readonly [contents: ContentComparison, difference?: string]> {
   const database = committedKeysOf(files);
   const current = database && (hash ?? (await askHash(0)));
-  if (database === undefined || current === undefined) return 'unknown';
+  if (database === undefined || current === undefined) return ['unknown'];
   const { revision, compactRevision = 0 } = database;
   const hasApplied = hasMajority || current.revision > revision;
-  if (hasApplied && Math.max(0, current.compactRevision) < compactRevision) return 'different';
-  if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return 'unknown';
+  if (hasApplied && Math.max(0, current.compactRevision) < compactRevision)
+    return ['different', `it lacks the compaction at revision ${compactRevision}`];
+  if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return ['unknown'];
   const earlier = current.hashRevision === revision ? current : await askHash(revision);
-  if (earlier === undefined || earlier.compactRevision > 0) return 'unknown';
-  return earlier.hash === database.hashOfRecords ? 'equal' : 'different';
+  if (earlier === undefined || earlier.compactRevision > 0) return ['unknown'];
+  if (earlier.hash === database.hashOfRecords) return ['equal'];
+  return ['different', `it has other keys at revision ${revision}`];
 }
 
 /** Returns why nothing proves that a member continues the history of the files. */
@@ -139,8 +144,9 @@ async function objectionTo(files: Copy, peer: Answers): Promise<string | undefin
   if (recorded.restored === 'second' && own.clusterId === history.descent?.[own.descent?.length ?? 0]?.clusterId) {
     if (recorded.kind === 'diverged' || damageOf(files)?.kind === 'ahead')
       return 'it was recovered from an earlier state of this history';
-    const relation = relateHistories(own, history, await compareKeys(files, peer));
-    if (relation.kind === 'diverged') return 'it has other keys';
+    const [contents, difference] = await compareKeys(files, peer);
+    const relation = relateHistories(own, history, contents);
+    if (relation.kind === 'diverged') return difference;
     // A cluster that has kept its id has also kept its log, which shows changes without a revision too.
     if (likelyKinship(relation) === 'continued' && own.clusterId !== history.clusterId) return undefined;
   }
@@ -153,10 +159,8 @@ async function objectionTo(files: Copy, peer: Answers): Promise<string | undefin
   const isListed = peer.members.some(({ id }) => id === files.contents.ids?.memberId);
   if (isListed && hasServedIn(files.contents.members, files) && !hasServedIn(peer.members, files))
     return 'this member has never served in that history';
-  const relation = relateHistories(own, history, await compareKeys(files, peer));
-  return relation.kind === 'diverged'
-    ? `it has other keys at revision ${committedKeysOf(files)?.revision}, or lacks a compaction of this directory`
-    : undefined;
+  const [contents, difference = 'it has another history'] = await compareKeys(files, peer);
+  return relateHistories(own, history, contents).kind === 'diverged' ? difference : undefined;
 }
 
 /** Applies the rules by which a starting member adopts the instance of another member. */
