@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { MemberInfo } from '@quorate/api';
 import { double } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
-import type { Contents, Copy, OtherMember } from '@quorate/recovery';
+import type { Contents, Copy, DatabaseOverview, OtherMember } from '@quorate/recovery';
 import { type Instance, instanceText, unknownInstance } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -203,6 +203,26 @@ test('a forced cluster continues the history of the members that it has removed,
     ['not forced', quorate({ ...forced, instance: { origin: 'founded', id: otherId } }), filesWith(), otherInstance],
     ['other entries', quorate({ ...forced, log: 'different' }), filesWith(), /different entries/],
     ['files that are ahead', quorate(forced), ahead, /writes that the others lack/],
+  ]);
+});
+
+test('a recovered cluster continues the files only if it has lost none of their writes', () => {
+  const files = (changes: Partial<Contents> = {}) =>
+    filesWith({ database: double<DatabaseOverview>({ ...keys, descent: [] }), ...changes });
+  const recovered = (fromRevision: number, hash = 111, changes: Partial<InstanceReport> = {}): PeerClient => {
+    const descent = [{ clusterId: '7', instance: ownInstance.id, fromRevision, revision: 100 }];
+    const report = { clusterId: 8n, instance: { origin: 'restored', id: otherId }, descent, revision: 100 } as const;
+    return { ...quorate({ ...report, ...changes }, [stranger]), hashKeys: etcd({ revision: 100, hash }).hashKeys };
+  };
+  const ahead = files({ damage: { kind: 'ahead', text: '' } });
+  const forced = { clusterId: 7n, instance: { origin: 'forced', id: otherId }, standing: 'removed' } as const;
+  return expectObjections([
+    ['all writes', recovered(10), files()],
+    ['a lost write', recovered(9), files(), /recovered from an earlier state/],
+    ['files that are ahead', recovered(10), ahead, /recovered from an earlier state/],
+    ['other keys', recovered(10, 2), files(), /other keys at revision 10$/],
+    ['the same log', recovered(10, 111, { ...forced, isSuccessor: true }), files()],
+    ['a shorter log', recovered(10, 111, { ...forced, isSuccessor: true, appliedIndex: 19 }), files(), /more entries/],
   ]);
 });
 
