@@ -213,7 +213,7 @@ async function recoverFirstMember(site: BackupSite): Promise<void> {
   first.removeData();
   const backup = `--backup=${site.target.location}`;
   await second.put('key', 'later');
-  assert.match((await first.tryRecover(['--yes', backup])).stdout, /A cluster runs with a majority/);
+  assert.match((await first.tryRecover(['--dry-run', backup])).stdout, /Plan: join the cluster/);
   await killAll([second, third]);
   await first.recover(backup);
   await startAll([first]);
