@@ -2,8 +2,9 @@
  * A client for every etcd from 3.4 on, and for Quorate. Begin with {@link connect}.
  * @module
  */
-/** The jobs of the Helm chart import only the client. @internal */
-export { likelyKinship, relateHistories } from '@quorate/api';
+// An `export … from` would make the package's bundle load all of `api`.
+import { likelyKinship, relateHistories } from '@quorate/api';
+
 export type { Access, AuthCalls, Permission } from './administration/auth.ts';
 export type { ClusterCalls, ClusterMember } from './administration/cluster.ts';
 export type {
@@ -63,3 +64,5 @@ export type { RegisterOptions, Registration, RegistrationState } from './registr
 export type { ReadyOptions } from './wait-until-ready.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';
 export type { ResetEvent, SnapshotWatchOptions, Watch, WatchBatch, WatchOptions } from './watch/watch.ts';
+/** The jobs of the Helm chart import only the client. @internal */
+export { likelyKinship, relateHistories };
