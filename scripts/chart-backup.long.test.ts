@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -41,7 +41,6 @@ test('a member that is behind gets the writes of a shared backup', async (t) => 
   const env = tunnelEnv(await share(t, to, 'secret'));
   const { exit, stdout, stderr } = await run(join(repositoryDir, 'bin', 'quorate'), args, { env });
   assert.deepEqual([exit, stderr], [0, ''], stdout);
-  assert.equal(readdirSync(join(to, 'restores')).length, 1);
   const recovered = await startQuorate({ dataDir: old });
   t.after(() => recovered.stop());
   assert.equal((await recovered.client().get('key'))?.value, 'late');
@@ -56,5 +55,5 @@ test('a shared backup needs the secret, and gives no access to other files', asy
   };
   await assert.rejects(request('other', 'GET', 'file'));
   assert.equal(await request('secret', 'GET', '..%2Foutside'), 404);
-  assert.equal(await request('secret', 'PUT', 'restores%2F..%2Ffile'), 403);
+  assert.equal(await request('secret', 'PUT', 'restores%2Ffile'), 403);
 });

@@ -1,9 +1,9 @@
-// Lets `quorate recover` read a backup whose volume only another pod can mount. That pod serves the three calls of S3
+// Lets `quorate recover` read a backup whose volume only another pod can mount. That pod serves the two calls of S3
 // that the command uses, so the command fetches only the files that it needs.
 import { createReadStream } from 'node:fs';
-import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { createServer as createTcpServer } from 'node:net';
-import { dirname, join, posix } from 'node:path';
+import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { connect } from 'node:tls';
 import { secretClient, secretServer } from './send-database.mjs';
@@ -32,12 +32,6 @@ async function respond(root, request, response) {
   const name = posix.join('/', prefix ?? decodeURIComponent(pathname).replace(/^\/backup/, ''));
   const path = join(root, name);
   if (request.method === 'GET' && prefix !== null) return response.end(await listing(path, prefix));
-  // The command records the revision of its new cluster, and changes nothing else.
-  if (request.method === 'PUT' && posix.dirname(name) === '/restores') {
-    await mkdir(dirname(path), { recursive: true });
-    await writeFile(path, request, { flush: true });
-    return response.writeHead(200, { etag: '"written"' }).end();
-  }
   if (request.method !== 'GET') return response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>');
   const found = await unlessMissing(stat(path));
   if (found?.isFile() !== true) return response.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>');

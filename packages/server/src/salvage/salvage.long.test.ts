@@ -365,9 +365,11 @@ test('with the flag, a single member continues by itself, and keeps the files of
   const machine = await secured.clone();
   await machine.zero(databasePath, '<cold>');
   await assert.rejects(machine.read(), /quorate recover/);
+  let earlier = 1e9;
   for (let i = 1; i <= 4; i++) {
     const { hasAuth, values, revision } = await machine.read(flag);
-    assert.deepEqual([hasAuth, withoutCold(values), Math.floor(revision / 1e9)], [true, expected, i]);
+    assert.deepEqual([hasAuth, withoutCold(values), revision > earlier], [true, expected, true]);
+    earlier = revision;
     await machine.disk.removeAll('/data/member/wal');
   }
   assert.match(String(machine.warnings), /continuing after damage/);

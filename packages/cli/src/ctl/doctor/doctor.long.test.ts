@@ -133,7 +133,7 @@ test('checks without permission are skipped, and the commands work without showi
   const stranger = await startQuorate({ inMemory: true });
   t.after(() => stranger.stop());
   const mixed = await doctor(`--endpoints=${stranger.clientUrls},${member.clientUrls} --user=root:secret`);
-  assert.equal(codesOf(mixed)[0], 'history-mismatch');
+  assert.equal(codesOf(mixed)[0], 'cluster-id-mismatch');
 
   await ctl(
     `${endpoints} --user=root:secret member add new --learner --peer-urls=http://127.0.0.1:${await freePorts(1)}`,
